@@ -1,5 +1,6 @@
 #include "agent/volume/directory.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/volume/limit.h"
@@ -72,14 +73,24 @@ static err_t move_to_trash(struct fs *fs, const char *trash, const char *path, c
     return e;
 }
 
+/* Returns 0 if there is no limit yet, or none that can be read. */
+static int64_t read_limit(struct fs *fs, const char *path, const char *prefix)
+{
+    OWNED_BUF text = { 0 };
+
+    if (fs_read_all(fs, path, LIMIT_TEXT_BYTES, &text) || text.n < strlen(prefix))
+        return 0;
+    return strtoll(buf_text(&text) + strlen(prefix), NULL, 10);
+}
+
 err_t volume_limit(struct fs *fs, const char *dir, int64_t bytes, struct why *reterr)
 {
     OWNED_MEM char *path = mem_printf("%s/volume.limit", dir);
-    OWNED_MEM char *text =
-        mem_printf("%s%lld\n", limit_is_stopped(dir) ? LIMIT_STOPPED_PREFIX : "", (long long)bytes);
-    struct slice content = slice_make(text, strlen(text));
+    const char *prefix = limit_is_stopped(dir) ? LIMIT_STOPPED_PREFIX : "";
+    int64_t before = read_limit(fs, path, prefix);
+    OWNED_MEM char *text = mem_printf("%s%lld\n", prefix, (long long)(before > bytes ? before : bytes));
 
-    return fs_update_shared(fs, path, content, reterr);
+    return fs_update_shared(fs, path, slice_make(text, strlen(text)), reterr);
 }
 
 err_t volume_may_go(struct fs *fs, const char *data_dir, const struct volume_owner *o,

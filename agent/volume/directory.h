@@ -51,7 +51,7 @@ err_t volume_claim(struct fs *fs, const char *data_dir, const struct volume_owne
                    enum volume_driver driver, struct volume_marker *ret, struct why *reterr);
 
 /* <dir>/volume.limit holds `bytes` from here on. It may grow while the broker runs. Writes that were
- * stopped (limit.h) stay stopped. */
+ * stopped (limit.h) stay stopped. A larger limit is kept, because a restored klammd asks for an old size. */
 err_t volume_limit(struct fs *fs, const char *dir, int64_t bytes, struct why *reterr);
 
 /* Whether the tombstone of `o` may remove what is there (D2, D3): ERR_INVALID otherwise. `ret` is what

@@ -8,7 +8,7 @@
 
 #include "common/mem.h"
 
-enum { TEXT_BYTES = 64, PREFIX_BYTES = sizeof(LIMIT_STOPPED_PREFIX) - 1 };
+enum { TEXT_BYTES = LIMIT_TEXT_BYTES, PREFIX_BYTES = sizeof(LIMIT_STOPPED_PREFIX) - 1 };
 
 static int open_limit(const char *dir, int flags)
 {

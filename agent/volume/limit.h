@@ -10,6 +10,7 @@
 #include "common/err.h"
 
 #define LIMIT_STOPPED_PREFIX "1 "
+enum { LIMIT_TEXT_BYTES = 64 };
 enum { LIMIT_STOPPED_BYTES = 1 }; /* the size of the volume that a stopped broker reports */
 
 bool limit_is_stopped(const char *dir);

@@ -95,7 +95,21 @@ static void growing_a_volume_does_not_resume_its_writes(void **state)
     expect_limit(dir, "20000\n");
 }
 
-TEST_MAIN(TEST(the_reserve_grows_with_the_volumes_that_share_the_disk),
+static void a_volume_does_not_shrink_after_a_restore(void **state)
+{
+    OWNED_MEM char *dir = test_dir();
+
+    (void)state;
+    assert_ok(volume_limit(fs_posix(), dir, 20000, NULL));
+    assert_ok(volume_limit(fs_posix(), dir, 1000, NULL));
+    expect_limit(dir, "20000\n");
+    assert_ok(limit_set_stopped(dir, true));
+    assert_ok(volume_limit(fs_posix(), dir, 1000, NULL));
+    expect_limit(dir, "1 20000\n");
+}
+
+TEST_MAIN(TEST(a_volume_does_not_shrink_after_a_restore),
+          TEST(the_reserve_grows_with_the_volumes_that_share_the_disk),
           TEST(resuming_needs_more_room_than_continuing), TEST(dirty_pages_count_as_far_as_both_bounds_allow),
           TEST(volumes_that_fit_entirely_are_not_stopped),
           TEST(deletions_hide_no_growth_and_old_growth_expires),
