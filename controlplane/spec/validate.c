@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/rest/kafka_version.h"
+#include "api/rest/members.h"
 #include "api/rest/security.h"
 #include "common/buf.h"
 #include "controlplane/spec/instances.h"
@@ -61,12 +62,13 @@ bool validate_tag(const char *member, const char *key, const char *value, bool a
 
     while (((unsigned char)key[shown] & 0xc0) == 0x80) /* the message must remain valid UTF-8 */
         shown--;
-    if (!*key || key[shown] || (!allows_reserved && strncmp(key, "aws:", 4) == 0))
+    if (!*key || members_count_characters(key) > TAG_KEY_MAX ||
+        (!allows_reserved && strncmp(key, "aws:", 4) == 0))
         return refuse(r, member, "%s: key '%.*s' must have 1 to %d characters%s.", member, shown, key,
                       TAG_KEY_MAX, allows_reserved ? "" : " and must not begin with aws:");
-    return (value && strlen(value) <= TAG_VALUE_MAX) ||
-           refuse(r, member, "%s: the value of '%s' must be a string of at most %d characters.", member, key,
-                  TAG_VALUE_MAX);
+    return (value && members_count_characters(value) <= TAG_VALUE_MAX) ||
+           refuse(r, member, "%s: the value of '%.*s' must be a string of at most %d characters.", member,
+                  shown, key, TAG_VALUE_MAX);
 }
 
 json_t *validate_tags(const json_t *tags, struct refusal *r)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/rest/security.h"
+#include "common/buf.h"
 #include "common/slice.h"
 #include "controlplane/spec/validate.h"
 
@@ -220,6 +221,24 @@ static void expect_tags(const char *text, bool good)
     json_decref(in);
 }
 
+static void the_length_of_a_tag_is_in_characters(void **state)
+{
+    OWNED_BUF key = { 0 };
+    OWNED_BUF value = { 0 };
+    struct refusal r = { 0 };
+
+    (void)state;
+    for (int i = 0; i < 128; i++) {
+        buf_put_text(&key, "\xc3\xa9");
+        buf_put_text(&value, "\xc3\xa9\xe2\x82\xac");
+    }
+    assert_true(validate_tag("tags", buf_text(&key), buf_text(&value), false, &r));
+    buf_put_text(&value, "x");
+    assert_false(validate_tag("tags", buf_text(&key), buf_text(&value), false, &r));
+    buf_put_text(&key, "x");
+    assert_false(validate_tag("tags", buf_text(&key), "", false, &r));
+}
+
 static void tags_are_fifty_short_texts(void **state)
 {
     json_t *many = json_object();
@@ -313,6 +332,7 @@ static void some_of_security_never_changes(void **state)
 }
 
 TEST_MAIN(TEST(all_refusals_come_at_once),
+          TEST(the_length_of_a_tag_is_in_characters),
           TEST(what_is_switched_off_is_kept_as_it_was_given),
           TEST(monitoring_changes_what_is_named_and_nothing_else),
           TEST(some_of_security_never_changes),
