@@ -32,7 +32,7 @@ static void tell_with_reason(struct store *s, const struct process *p, const cha
 /* klammd itself stops nothing without a newer revision. */
 static bool died(const struct process *p)
 {
-    return p->told.seen == SEEN_RUNNING && p->told.revision == p->revision &&
+    return p->wanted == WANTED_RUN && p->told.seen == SEEN_RUNNING && p->told.revision == p->revision &&
            (p->seen == SEEN_STARTING || p->seen == SEEN_STOPPED || p->seen == SEEN_NOTHING);
 }
 

@@ -189,7 +189,7 @@ def clusters_are_drained_in_turn_and_the_keys_of_the_node_are_revoked():
         k.klamm("cluster", "restart", "orders", "--no-wait")
         k.klamm("node", "drain", "agent-a")
         assert k.placed("spare") == [1, 1, 10001, 10001, 10003] and not k.volumes("agent-a")
-        assert state() == "ACTIVE"
+        assert state() == "ACTIVE" and "_DIED" not in k.klamm("events", "less", "-o", "json").stdout
         revoked = re.findall(r"node_key_revoked cluster=less process=(\S+) node=(\S+)", k.log("klammd"))
         assert sorted(revoked) == [("broker-1", "agent-a"), ("broker-11001", "spare"), ("controller-10001", "agent-a"),
                                    ("controller-10003", "agent-a")], revoked
