@@ -6,6 +6,7 @@
 #include "api/objects/remedy.h"
 #include "common/json.h"
 #include "controlplane/doctor/doctor.h"
+#include "controlplane/fleet/network/seats.h"
 #include "controlplane/health/checks.h"
 #include "controlplane/store/elastic.h"
 
@@ -165,8 +166,21 @@ static void look_at_health(struct doctor *d, const struct cluster *c, const char
     health_done(&h);
 }
 
+static void report_shared_ports(void *ctx, const struct process *p, int ports)
+{
+    struct doctor *d = ctx;
+    OWNED_MEM char *subject = mem_printf("cluster %s", p->cluster->name);
+
+    finding_add(d->findings, FINDING_ERROR, "port", subject,
+                "%s %d on node %s shares the ports from %d with a process at the same address or name\n"
+                "Give the nodes different names with --advertise, or enlarge brokers.ports in klammd.yaml "
+                "and drain one of the nodes.",
+                store_process_kind_name(p->kind), p->node_id, p->host, ports);
+}
+
 void doctor_clusters(struct doctor *d)
 {
+    seats_find_conflicts(d->store, NULL, report_shared_ports, d);
     list_each (node, store_clusters(d->store)) {
         struct cluster *c = list_item(node, struct cluster, node);
         OWNED_MEM char *subject = mem_printf("cluster %s", c->name);

@@ -80,6 +80,19 @@ def nodes_reuse_ports_and_a_process_that_moves_gets_free_ones():
         assert "ports_conflict" not in parts.log("klammd")
 
 
+def doctor_reports_ports_that_collide_after_nodes_get_one_name():
+    with Parts() as parts:
+        start(parts, [(f"agent-{zone}", zone) for zone in ZONES], "21000-21099")
+        active(parts, **request("first"))
+        parts.klamm("node", "cordon", "agent-a")
+        parts.start_agent("a", "agent-spare", at(parts, 9))
+        active(parts, **request("second"))
+        parts.kill("agent-spare")
+        parts.start_agent("a", "agent-spare", (*at(parts, 9), "--advertise", f"{parts.network}.200.1"))
+        until(lambda: "ports_conflict" in parts.log("klammd"), 30, "klammd learns the name")
+        assert "on node agent-spare shares the ports from" in " ".join(parts.klamm("doctor", ok=False).stdout.split())
+
+
 def in_ipv6_alone():
     """klammd, agents and brokers at ::1, where loopback has just been switched on."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
@@ -107,4 +120,5 @@ if __name__ == "__main__":
         in_ipv6_alone()
     else:
         run([brokers_keep_their_ports_on_another_node, nodes_reuse_ports_and_a_process_that_moves_gets_free_ones,
-             an_installation_may_have_ipv6_alone], together=2)
+             doctor_reports_ports_that_collide_after_nodes_get_one_name, an_installation_may_have_ipv6_alone],
+            together=2)

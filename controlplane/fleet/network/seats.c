@@ -337,14 +337,25 @@ bool seats_knows(struct store *s, const char *node)
     return store_document(s, DOCUMENT_NODE_ADDRESS, node);
 }
 
-static void log_conflicts_on(struct store *s, const char *node)
+void seats_find_conflicts(struct store *s, const char *node, seats_conflict_fn found, void *ctx)
 {
     OWNED_CENSUS census = { 0 };
 
     take_census(s, NULL, &census);
-    for (const struct process *p = placement_first_on(s, node); p; p = p->next_on_host)
-        if (ports_of(s, p) && is_taken(find_group(&census, node, NULL), ports_of(s, p), p))
-            log_conflict(p, node, ports_of(s, p));
+    list_each (at, store_nodes(s)) {
+        const char *name = list_item(at, struct node, node)->name;
+        const struct process *p = !node || strcmp(name, node) == 0 ? placement_first_on(s, name) : NULL;
+
+        for (; p; p = p->next_on_host)
+            if (ports_of(s, p) && is_taken(find_group(&census, name, NULL), ports_of(s, p), p))
+                found(ctx, p, ports_of(s, p));
+    }
+}
+
+static void log_present_conflict(void *ctx, const struct process *p, int ports)
+{
+    (void)ctx;
+    log_conflict(p, p->host, ports);
 }
 
 err_t seats_take(struct store *s, const struct node *n, const struct node_facts *f, struct why *reterr)
@@ -360,7 +371,7 @@ err_t seats_take(struct store *s, const struct node *n, const struct node_facts 
     store_begin(s);
     store_put_document(s, DOCUMENT_NODE_ADDRESS, n->name, o);
     if (placement_first_on(s, n->name))
-        log_conflicts_on(s, n->name);
+        seats_find_conflicts(s, n->name, log_present_conflict, NULL);
     return store_commit(s, reterr);
 }
 

@@ -60,6 +60,10 @@ void seats_forget(struct store *s, const struct cluster *c);
 err_t seats_take(struct store *s, const struct node *n, const struct node_facts *f, struct why *reterr);
 bool seats_knows(struct store *s, const char *node);
 
+/* Calls `found` for each process on `node`, or with NULL on any node, that shares its block. */
+typedef void (*seats_conflict_fn)(void *ctx, const struct process *p, int ports);
+void seats_find_conflicts(struct store *s, const char *node, seats_conflict_fn found, void *ctx);
+
 /* The lines of api/kafka/routes.h for the processes of `c`. */
 void seats_put_routes(struct store *s, const struct cluster *c, struct buf *ret);
 
