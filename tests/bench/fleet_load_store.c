@@ -207,7 +207,7 @@ int fleet_calls(int argc, char **argv)
     struct why reason;
 
     if (!n || rest_client_new(&config, &c, &reason))
-        fleet_die("calls ENDPOINT KEY_ID SECRET REGION describe|list|update|paced|cost N ACCOUNT CLUSTERS PID");
+        fleet_die("calls: see the top of fleet_load.c for the arguments");
     for (int i = 0; i < n && clock_mono_ms() < end_ms; i++) {
         int at = (int)(n > clusters ? i % clusters : (long)i * clusters / n);
         OWNED_MEM char *arn = mem_printf("arn:aws:kafka:us-east-1:%s:cluster/cluster-%d/"
