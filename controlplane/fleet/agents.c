@@ -516,6 +516,8 @@ static void on_poll(struct fleet *f, struct node *n, struct http_request *r)
     /* klammd knows nothing of the node's processes and rules until the agent reports. */
     if (!n->heard && (f->config->enforce_security_groups || placement_first_on(f->store, n->name)))
         n->heartbeat.is_poll_due = true;
+    if (!n->heard)
+        heartbeats_note_arrival(&f->paced_ms);
     n->heard = true;
     n->proves = json_is_true(json_object_get(o, "proves"));
     n->examines = json_is_true(json_object_get(o, "examines"));

@@ -10,6 +10,8 @@
 #include "controlplane/store/marks.h"
 #include "controlplane/store/placement.h"
 
+enum { STEP_MS = 1000 / HEARTBEATS_POLLS_PER_S, BURST_MS = HEARTBEATS_POLLS_BURST * STEP_MS };
+
 void heartbeats_offer(struct node *n, json_t *answer, int64_t revocations)
 {
     uint64_t random;
@@ -31,12 +33,20 @@ void heartbeats_end(struct node *n)
 
 bool heartbeats_claim_poll(const struct node *n, int64_t *paced_ms)
 {
-    int64_t now_ms = clock_mono_ms(), step_ms = 1000 / HEARTBEATS_POLLS_PER_S;
+    int64_t now_ms = clock_mono_ms();
 
-    if (now_ms < n->heartbeat.until_ms || *paced_ms - now_ms >= HEARTBEATS_POLLS_BURST * step_ms)
+    if (now_ms < n->heartbeat.until_ms || *paced_ms - now_ms >= BURST_MS)
         return false;
-    *paced_ms = (*paced_ms > now_ms ? *paced_ms : now_ms) + step_ms;
+    *paced_ms = (*paced_ms > now_ms ? *paced_ms : now_ms) + STEP_MS;
     return true;
+}
+
+void heartbeats_note_arrival(int64_t *paced_ms)
+{
+    int64_t now_ms = clock_mono_ms();
+
+    if (*paced_ms - now_ms < 2 * BURST_MS)
+        *paced_ms = (*paced_ms > now_ms ? *paced_ms : now_ms) + 4 * STEP_MS;
 }
 
 /* A member that is absent or invalid keeps its value. */

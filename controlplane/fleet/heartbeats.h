@@ -15,6 +15,8 @@ void heartbeats_offer(struct node *n, json_t *answer, int64_t revocations);
 void heartbeats_end(struct node *n);
 /* Whether the tag has ended and the pace allows a poll, which it then counts in `*paced_ms`. */
 bool heartbeats_claim_poll(const struct node *n, int64_t *paced_ms);
+/* Counts an agent's first poll. While agents arrive at a quarter of the pace or more, they use all of it. */
+void heartbeats_note_arrival(int64_t *paced_ms);
 
 /* Records a heartbeat as a report. Returns false, and records nothing, if its tag is unknown. */
 bool heartbeats_take(struct store *s, struct node *n, const json_t *heartbeat);

@@ -28,4 +28,20 @@ static void polls_are_paced_after_a_burst(void **state)
     assert_true(heartbeats_claim_poll(&n, &paced_ms));
 }
 
-TEST_MAIN(TEST(only_an_ended_tag_claims_a_poll), TEST(polls_are_paced_after_a_burst))
+static void many_arrivals_postpone_the_polls_by_seconds_at_most(void **state)
+{
+    struct node n = { .heartbeat.until_ms = 0 };
+    int64_t paced_ms = 0;
+
+    (void)state;
+    heartbeats_note_arrival(&paced_ms);
+    assert_true(heartbeats_claim_poll(&n, &paced_ms));
+    for (int i = 0; i < 10000; i++)
+        heartbeats_note_arrival(&paced_ms);
+    assert_false(heartbeats_claim_poll(&n, &paced_ms));
+    paced_ms -= 4000;
+    assert_true(heartbeats_claim_poll(&n, &paced_ms));
+}
+
+TEST_MAIN(TEST(only_an_ended_tag_claims_a_poll), TEST(polls_are_paced_after_a_burst),
+          TEST(many_arrivals_postpone_the_polls_by_seconds_at_most))
