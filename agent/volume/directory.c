@@ -1,6 +1,5 @@
 #include "agent/volume/directory.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/volume/limit.h"
@@ -73,22 +72,12 @@ static err_t move_to_trash(struct fs *fs, const char *trash, const char *path, c
     return e;
 }
 
-/* Returns 0 if there is no limit yet, or none that can be read. */
-static int64_t read_limit(struct fs *fs, const char *path, const char *prefix)
-{
-    OWNED_BUF text = { 0 };
-
-    if (fs_read_all(fs, path, LIMIT_TEXT_BYTES, &text) || text.n < strlen(prefix))
-        return 0;
-    return strtoll(buf_text(&text) + strlen(prefix), NULL, 10);
-}
-
 err_t volume_limit(struct fs *fs, const char *dir, int64_t bytes, struct why *reterr)
 {
     OWNED_MEM char *path = mem_printf("%s/volume.limit", dir);
-    const char *prefix = limit_is_stopped(dir) ? LIMIT_STOPPED_PREFIX : "";
-    int64_t before = read_limit(fs, path, prefix);
-    OWNED_MEM char *text = mem_printf("%s%lld\n", prefix, (long long)(before > bytes ? before : bytes));
+    struct limit old = limit_read(dir);
+    OWNED_MEM char *text = mem_printf("%s%lld\n", old.is_stopped ? LIMIT_STOPPED_PREFIX : "",
+                                      (long long)(old.bytes > bytes ? old.bytes : bytes));
 
     return fs_update_shared(fs, path, slice_make(text, strlen(text)), reterr);
 }

@@ -3,12 +3,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/mem.h"
 
-enum { TEXT_BYTES = LIMIT_TEXT_BYTES, PREFIX_BYTES = sizeof(LIMIT_STOPPED_PREFIX) - 1 };
+enum { TEXT_BYTES = 64, PREFIX_BYTES = sizeof(LIMIT_STOPPED_PREFIX) - 1 };
 
 static int open_limit(const char *dir, int flags)
 {
@@ -22,7 +23,7 @@ static bool has_prefix(const char *text)
     return strncmp(text, LIMIT_STOPPED_PREFIX, PREFIX_BYTES) == 0;
 }
 
-bool limit_is_stopped(const char *dir)
+struct limit limit_read(const char *dir)
 {
     char text[TEXT_BYTES] = "";
     int fd = open_limit(dir, O_RDONLY);
@@ -30,7 +31,12 @@ bool limit_is_stopped(const char *dir)
 
     if (fd >= 0)
         close(fd);
-    return is_stopped;
+    return (struct limit){ strtoll(text + (is_stopped ? PREFIX_BYTES : 0), NULL, 10), is_stopped };
+}
+
+bool limit_is_stopped(const char *dir)
+{
+    return limit_read(dir).is_stopped;
 }
 
 static err_t rewrite_limit(int fd, bool stop)
