@@ -204,15 +204,12 @@ static int64_t due_ms(struct lost *l, const struct node *n, const struct check *
 {
     int64_t since_ms = c && c->resumed_ms > n->silent_since_ms ? c->resumed_ms : n->silent_since_ms;
     int64_t lost_at = since_ms + l->config->lost_after_s * 1000;
-    const struct process *p = placement_first_on(l->store, n->name);
 
     if (n->removed_ms || n->session)
         return 0;
     if (now_ms < lost_at)
         return lost_at;
-    while (p && p->seen == SEEN_GONE)
-        p = p->next_on_host;
-    if (!p)
+    if (!placement_has_processes(l->store, n->name))
         return 0;
     return c && c->again_ms > lost_at ? c->again_ms : lost_at;
 }

@@ -113,15 +113,6 @@ static void forget_deleted_clusters(struct health_monitor *m)
     }
 }
 
-static bool has_processes(struct store *s, const struct node *n)
-{
-    const struct process *p = placement_first_on(s, n->name);
-
-    while (p && p->seen == SEEN_GONE)
-        p = p->next_on_host;
-    return p;
-}
-
 static void watch_node(struct health_monitor *m, struct node *n, int64_t now_ms)
 {
     bool watches_all = !list_empty(store_owners(m->store)); /* a task can move to any node */
@@ -132,7 +123,7 @@ static void watch_node(struct health_monitor *m, struct node *n, int64_t now_ms)
         n->expected_ms = m->returned_ms + RETURN_MS - LIVENESS_TIMEOUT_MS;
     if (n->reported_ms && !n->has_hung_up && now_ms - n->reported_ms < LIVENESS_PROBE_MS)
         return;
-    if (!watches_all && !has_processes(m->store, n)) {
+    if (!watches_all && !placement_has_processes(m->store, n->name)) {
         n->expected_ms = now_ms;
         return;
     }

@@ -67,3 +67,12 @@ struct process *store_process(struct store *s, struct str id)
     }
     return NULL;
 }
+
+bool placement_has_processes(struct store *s, const char *host)
+{
+    const struct process *p = placement_first_on(s, host);
+
+    while (p && p->seen == SEEN_GONE)
+        p = p->next_on_host;
+    return p;
+}

@@ -13,5 +13,7 @@ void placement_set_host(struct process *p, const char *host);
 /* Returns the first process on the node, or NULL. The others follow through `next_on_host`, oldest cluster
  * first. The chain is valid until a process is added, moved or removed. */
 struct process *placement_first_on(struct store *s, const char *host);
+/* Whether the node has a process that is not gone. */
+bool placement_has_processes(struct store *s, const char *host);
 
 #endif
