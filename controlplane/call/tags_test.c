@@ -79,17 +79,19 @@ static void each_problem_has_the_services_error(void **state)
     expect_refused(&maps, "{'a':1}", "Invalid", "the value of 'a'");
 }
 
-static void lengths_are_limited_in_bytes(void **state)
+static void lengths_are_limited_in_characters(void **state)
 {
     OWNED_ARENA a = { 0 };
     const char *longest = arena_printf(&a, "{'%0128d':'%0256d'}", 0, 0);
+    const char *accented = arena_printf(&a, "{'%0127d\\u00e9':'%0255d\\u00e9'}", 0, 0);
 
     (void)state;
     expect_merged(&maps, "{}", longest, longest);
     expect_refused(&maps, arena_printf(&a, "{'%0129d':''}", 0), "Invalid", "1 to 128");
     expect_refused(&maps, arena_printf(&a, "{'a':'%0257d'}", 0), "Invalid", "at most 256");
-    /* The message omits the character that the limit cuts. */
-    expect_refused(&maps, arena_printf(&a, "{'%0127d\\u00e9':''}", 0), "Invalid", "0' must have");
+    expect_merged(&maps, "{}", accented, accented);
+    /* The message omits the character that its own limit, which counts bytes, cuts. */
+    expect_refused(&maps, arena_printf(&a, "{'%0127d\\u00e9x':''}", 0), "Invalid", "0' must have");
 }
 
 static void the_rules_decide_about_the_reserved_prefix(void **state)
@@ -139,6 +141,6 @@ static void a_list_has_the_services_member_names(void **state)
 }
 
 TEST_MAIN(TEST(lists_and_maps_add_and_replace), TEST(each_problem_has_the_services_error),
-          TEST(lengths_are_limited_in_bytes), TEST(the_rules_decide_about_the_reserved_prefix),
+          TEST(lengths_are_limited_in_characters), TEST(the_rules_decide_about_the_reserved_prefix),
           TEST(keys_can_ignore_case), TEST(removal_reads_either_keys_or_items),
           TEST(a_list_has_the_services_member_names))
