@@ -141,6 +141,8 @@ static void watch_nodes(struct health_monitor *m, int64_t now_ms, bool is_held)
     int64_t late_ms = now_ms - m->ticked_ms - ROUND_MS / m->slices;
     unsigned i = 0;
 
+    if (late_ms > LATE_MS && m->returned_ms)
+        m->returned_ms = m->returned_ms + late_ms < now_ms ? m->returned_ms + late_ms : now_ms;
     list_each (node, store_nodes(m->store)) {
         struct node *n = list_item(node, struct node, node);
         bool is_in_slice = i++ % m->slices == m->slice;

@@ -24,7 +24,8 @@
 
 enum {
     TICK_MS = 100,
-    DIALING_MAX = 200, /* this one process performs the handshakes of all agents */
+    DIALING_MAX = 200, /* or a fifteenth of all agents: this one process performs all their handshakes */
+    WAITING_PER_MS = 30, /* at most so many agents look for their turn to dial */
     REPORT_AFTER_MS = 5,
     QUIET_MS = 3000,
     LINES_EVERY_MS = 600000,
@@ -146,8 +147,8 @@ static void redial(evutil_socket_t fd, short what, void *ctx)
 
     (void)fd;
     (void)what;
-    if (load.dialing >= DIALING_MAX) {
-        set_timer(a->retry, TICK_MS);
+    if (load.dialing >= DIALING_MAX && load.dialing >= load.n / 15) {
+        set_timer(a->retry, load.n / WAITING_PER_MS);
         return;
     }
     if (a->poll)

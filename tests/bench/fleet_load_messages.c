@@ -104,11 +104,19 @@ json_t *fleet_make_report(int node, const json_t *answer)
 
 json_t *fleet_age_report(const json_t *report)
 {
-    json_t *copy = json_deep_copy(report), *seen;
+    json_t *copy = json_copy((json_t *)(uintptr_t)report), *processes = json_array(), *seen;
     size_t i;
 
-    json_array_foreach (json_object_get(copy, "processes"), i, seen)
-        add_measurements(seen);
+    /* A deep copy for each heartbeat would take the processor time that klammd needs. */
+    json_array_foreach (json_object_get(report, "processes"), i, seen) {
+        json_t *view = json_object_get(seen, "view"), *aged = view ? json_copy(seen) : json_incref(seen);
+
+        if (view)
+            json_object_set_new(aged, "view", json_copy(view));
+        add_measurements(aged);
+        json_array_append_new(processes, aged);
+    }
+    json_object_set_new(copy, "processes", processes);
     return copy;
 }
 

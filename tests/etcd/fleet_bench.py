@@ -103,8 +103,8 @@ def prepare_data(cache: Path, clusters: int, agents: int) -> Path:
             until(lambda: f.klamm("node", "events", "n0", ok=False).returncode == 0, 900, "klammd responds")
             f.allow({"IpRanges": [{"CidrIp": "172.16.0.0/12"}]})
             f.start_load()
-            assert f.await_agents_back(30 + agents // 20)
-            until(lambda: f.count()["settled"] == agents, 30 + agents // 20, "rest", 1)
+            assert f.await_agents_back(30 + agents // 10)
+            until(lambda: f.count()["settled"] == agents, 30 + agents // 10, "rest", 1)
             time.sleep(6)  # until the health events of the start have been cleared
             f.children[FIRST].terminate()
             f.children[FIRST].wait()
@@ -156,11 +156,14 @@ def measure(data: Path, f: Fleet, on_etcd: bool, parts: list[str]) -> None:
     shutil.copytree(data, f.dir / "klammd")
     if on_etcd:
         f.start_all(agents=False)
-    else:
-        f.start_klammd()
     f.start_load()
-    if not f.await_agents_back(60 + f.agents // 100):
-        print(f"    only {f.count()['back']} agents are connected")
+    if not on_etcd:
+        until(lambda: "failures" in f.count(), 300, "the agents have their certificates")
+        f.start_klammd()
+    began = time.monotonic()
+    f.await_agents_back(60 + (f.agents // 400) ** 2)
+    print(f"    start: {f.count()['back']} agents are connected after {time.monotonic() - began:.0f} s; "
+          f"{f.count_lost()} NODE_LOST events")
     f.await_rest()
     for name, step in PARTS.items():
         if name in parts and (f.clusters >= UPDATES or name == "updates"):
