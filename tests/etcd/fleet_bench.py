@@ -168,7 +168,8 @@ def measure(data: Path, f: Fleet, on_etcd: bool, parts: list[str]) -> None:
     for name, step in PARTS.items():
         if name in parts and (f.clusters >= UPDATES or name == "updates"):
             step(f)
-    print(f"    reconcile_missed: {sum(f.log(name).count('reconcile_missed') for name in f.ports)}", flush=True)
+    missed = [line for name in f.ports for line in f.log(name).splitlines() if "reconcile_missed" in line]
+    print(f"    reconcile_missed: {len(missed)}", *missed[:5], sep="\n      ", flush=True)
 
 
 PARTS = {"rest": lambda f: measure_rest(f, "at rest"), "updates": measure_updates,
