@@ -2,6 +2,7 @@
 
 #include "common/json.h"
 #include "controlplane/store/event.h"
+#include "controlplane/store/marks.h"
 
 static json_t *get_all(struct store *s)
 {
@@ -85,6 +86,7 @@ err_t unconfirmed_store(struct store *s, json_t *changes, struct why *reterr)
         enum unconfirmed_reason reason = (enum unconfirmed_reason)json_get_int(change, "reason");
         const struct process *p = store_process(s, str_of(id));
 
+        marks_add_cluster(p ? p->cluster : NULL);
         if (p && (reason == CONFIRMED || !json_object_get(all, id)))
             put_event(s, p, reason);
         if (!p || reason == CONFIRMED)

@@ -17,8 +17,9 @@ const char *unconfirmed_recorded_reason(struct store *s, const struct process *p
  * anything. The recorded revision never decreases. */
 void unconfirmed_note(struct store *s, json_t *changes, const struct process *p, int64_t revision,
                       enum unconfirmed_reason reason);
-/* Stores and empties `changes`. All records are one document, so many changes should share a call. An error
- * means that the store is broken. */
+/* Stores and empties `changes`. All records are one document, so many changes should share a call. Marks
+ * their clusters, because a process may have confirmed since it was noted. An error means that the store is
+ * broken. */
 err_t unconfirmed_store(struct store *s, json_t *changes, struct why *reterr);
 /* Removes the processes that no longer exist. Errors as above. */
 err_t unconfirmed_sweep(struct store *s, struct why *reterr);
