@@ -192,7 +192,7 @@ def configs(bootstrap, kind, name):
 
 def newest(found):
     """Compaction may take what is older at any moment."""
-    return {key: (offset, value) for offset, key, value in found if value is not None}
+    return {key: (offset, value) for offset, key, value in found}
 
 
 def told_by_brokers(bootstrap):
