@@ -244,11 +244,7 @@ def five_thousand_users_with_large_policies():
         def revoke(key, when):
             until(lambda: all(all(admits(parts, arn, key)) for arn in arns), 30, f"the key is admitted {when}")
             when_called = time.monotonic()
-            missing = delete_key(iam, key)
-            check_speed(not missing, f"every process confirms within the call's 8 s {when}: {missing}")
-            if missing:
-                assert time.monotonic() - when_called >= 8 and set(missing.values()) == {"NO_RESPONSE"}, (when, missing)
-                until(lambda: not any(any(admits(parts, arn, key)) for arn in arns), 120, f"the key is refused {when}")
+            assert delete_key(iam, key) == {}, when
             notes.append(f"revoked in {time.monotonic() - when_called:.2f} s {when}")
             assert not any(any(admits(parts, arn, key)) for arn in arns), when
 
