@@ -7,10 +7,10 @@
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <openssl/hmac.h>
 
 #include "common/arena.h"
 #include "common/hex.h"
+#include "common/invariant.h"
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
 
@@ -28,9 +28,50 @@ static void put_sha256(struct buf *b, struct slice s)
     hex_put(b, digest, SHA);
 }
 
-static void hmac(const void *key, size_t key_n, struct str s, uint8_t ret[SHA])
+/* Looking up the algorithms takes longer than computing an HMAC, and klammd derives the keys of every access
+ * key when it starts. */
+static EVP_MAC_CTX *new_hmac(void)
 {
-    HMAC(EVP_sha256(), key, (int)key_n, (const uint8_t *)s.p, s.n, ret, NULL);
+    OSSL_PARAM params[] = { OSSL_PARAM_construct_utf8_string("digest", (char[]){ "SHA256" }, 0),
+                            OSSL_PARAM_construct_end() };
+    EVP_MAC *mac = EVP_MAC_fetch(NULL, "HMAC", NULL);
+    EVP_MAC_CTX *ctx = mac ? EVP_MAC_CTX_new(mac) : NULL;
+
+    EVP_MAC_free(mac);
+    MUST(ctx && EVP_MAC_CTX_set_params(ctx, params));
+    return ctx;
+}
+
+static void hmac(EVP_MAC_CTX *ctx, const uint8_t *key, size_t key_n, struct str text, uint8_t ret[SHA])
+{
+    size_t n;
+
+    MUST(EVP_MAC_init(ctx, key, key_n, NULL) && EVP_MAC_update(ctx, (const uint8_t *)text.p, text.n) &&
+         EVP_MAC_final(ctx, ret, &n, SHA));
+}
+
+static void derive_key(EVP_MAC_CTX *ctx, struct str secret, struct str date, struct str region,
+                       struct str service, uint8_t ret[SHA])
+{
+    uint8_t key[SHA];
+    OWNED_BUF first = { 0 };
+
+    buf_printf(&first, "AWS4%.*s", STR_ARG(secret));
+    hmac(ctx, first.p, first.n, date, key);
+    hmac(ctx, key, SHA, region, ret);
+    hmac(ctx, ret, SHA, service, key);
+    hmac(ctx, key, SHA, str_of("aws4_request"), ret);
+    OPENSSL_cleanse(first.p, first.n);
+    OPENSSL_cleanse(key, sizeof(key));
+}
+
+void sigv4_derive_key(struct str secret, struct str date, struct str region, struct str service,
+                      uint8_t ret[SIGV4_KEY_BYTES])
+{
+    EVP_MAC_CTX *ctx = new_hmac();
+
+    derive_key(ctx, secret, date, region, service, ret);
+    EVP_MAC_CTX_free(ctx);
 }
 
 void sigv4_timestamp(int64_t now_ms, char ret[17])
@@ -366,8 +407,9 @@ static err_t put_canonical(struct buf *b, const struct sigv4_request *r, struct 
 static err_t put_signature(struct buf *ret, const struct sigv4_request *r,
                            const struct sigv4_claim *c, struct str secret)
 {
-    OWNED_BUF canonical = { 0 }, to_sign = { 0 }, key_text = { 0 };
-    uint8_t key[SHA], next[SHA];
+    OWNED_BUF canonical = { 0 }, to_sign = { 0 };
+    uint8_t key[SHA], signature[SHA];
+    EVP_MAC_CTX *ctx;
     err_t e = put_canonical(&canonical, r, c->signed_headers);
 
     if (e)
@@ -375,15 +417,12 @@ static err_t put_signature(struct buf *ret, const struct sigv4_request *r,
     buf_printf(&to_sign, ALGORITHM "\n%.*s\n%.*s/%.*s/%.*s/aws4_request\n", STR_ARG(c->timestamp),
                STR_ARG(c->date), STR_ARG(c->region), STR_ARG(c->service));
     put_sha256(&to_sign, buf_slice(&canonical));
-    buf_printf(&key_text, "AWS4%.*s", STR_ARG(secret));
-    hmac(key_text.p, key_text.n, c->date, key);
-    hmac(key, SHA, c->region, next);
-    hmac(next, SHA, c->service, key);
-    hmac(key, SHA, str_of("aws4_request"), next);
-    hmac(next, SHA, str_make((char *)to_sign.p, to_sign.n), key);
-    hex_put(ret, key, SHA);
-    OPENSSL_cleanse(key_text.p, key_text.n);
-    OPENSSL_cleanse(next, sizeof(next));
+    ctx = new_hmac();
+    derive_key(ctx, secret, c->date, c->region, c->service, key);
+    hmac(ctx, key, SHA, str_make((char *)to_sign.p, to_sign.n), signature);
+    EVP_MAC_CTX_free(ctx);
+    hex_put(ret, signature, SHA);
+    OPENSSL_cleanse(key, sizeof(key));
     return ERR_OK;
 }
 

@@ -14,6 +14,7 @@
 enum {
     SIGV4_SKEW_MS = 5 * 60 * 1000,
     SIGV4_HEADERS_MAX = 100,
+    SIGV4_KEY_BYTES = 32,
     SIGV4_PRESIGNED_SECONDS_MAX = 604800
 };
 
@@ -47,6 +48,10 @@ enum sigv4_verdict {
     SIGV4_EXPIRED,    /* InvalidSignatureException, "Signature expired: ..." */
     SIGV4_MISMATCH,   /* InvalidSignatureException */
 };
+
+/* The key that signs the requests of one day (yyyymmdd), region and service. */
+void sigv4_derive_key(struct str secret, struct str date, struct str region, struct str service,
+                      uint8_t ret[SIGV4_KEY_BYTES]);
 
 /* Finds the Authorization header or the X-Amz-Signature query, and takes it apart. */
 enum sigv4_verdict sigv4_parse(const struct sigv4_request *r, struct sigv4_claim *ret,
