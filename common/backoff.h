@@ -27,4 +27,10 @@ static inline int64_t backoff_add_jitter(int64_t ms, int64_t spread_ms, uint32_t
     return ms + spread_ms * (random % 100) / 100;
 }
 
+/* For pacing: `busy_until_ms` is when the work counted so far is paid for. Returns it with `cost_ms` more. */
+static inline int64_t backoff_add_cost(int64_t busy_until_ms, int64_t now_ms, int64_t cost_ms)
+{
+    return (busy_until_ms > now_ms ? busy_until_ms : now_ms) + cost_ms;
+}
+
 #endif

@@ -3,6 +3,7 @@
 #include "api/agent/cluster_view.h"
 #include "api/agent/fields.h"
 #include "api/agent/messages.h"
+#include "common/backoff.h"
 #include "common/clock.h"
 #include "common/json.h"
 #include "common/rng.h"
@@ -37,7 +38,7 @@ bool heartbeats_claim_poll(const struct node *n, int64_t *paced_ms)
 
     if (now_ms < n->heartbeat.until_ms || *paced_ms - now_ms >= BURST_MS)
         return false;
-    *paced_ms = (*paced_ms > now_ms ? *paced_ms : now_ms) + STEP_MS;
+    *paced_ms = backoff_add_cost(*paced_ms, now_ms, STEP_MS);
     return true;
 }
 
@@ -46,7 +47,7 @@ void heartbeats_note_arrival(int64_t *paced_ms)
     int64_t now_ms = clock_mono_ms();
 
     if (*paced_ms - now_ms < 2 * BURST_MS)
-        *paced_ms = (*paced_ms > now_ms ? *paced_ms : now_ms) + 4 * STEP_MS;
+        *paced_ms = backoff_add_cost(*paced_ms, now_ms, 4 * (int64_t)STEP_MS);
 }
 
 /* A member that is absent or invalid keeps its value. */

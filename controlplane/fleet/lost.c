@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/backoff.h"
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/map_values.h"
@@ -247,7 +248,7 @@ int64_t lost_look(struct lost *l, const struct node *n, int64_t now_ms)
     if (l->paced_ms - now_ms > BURST_MS) /* another delay each time, so that every node gets its turn */
         return 1 + (int64_t)(map_hash((uint64_t)now_ms, n->name, strlen(n->name)) % AGAIN_MS);
     look_at(l, n, now_ms);
-    l->paced_ms = (l->paced_ms > now_ms ? l->paced_ms : now_ms) + SHARE * (clock_mono_ms() - now_ms);
+    l->paced_ms = backoff_add_cost(l->paced_ms, now_ms, SHARE * (clock_mono_ms() - now_ms));
     return AGAIN_MS;
 }
 
