@@ -49,7 +49,7 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
     key_delivery_init(&f->keys, s, config, can_seal ? f->seal : NULL);
     start_object_keeper(f);
     rotation_init(&f->rotation, ca, s);
-    f->catalog = book_catalog_new(s, config, f->seal);
+    f->catalog = book_catalog_new(s, config, f->seal, clock_wall_ms());
     list_init(&f->asks.all);
     f->revocations = (struct revocations){ .store = s, .seal = f->seal };
     list_init(&f->proofs);

@@ -258,9 +258,11 @@ def five_thousand_users_with_large_policies():
         journal.unlink()
         parts.start_agent("a")
         revoke(keys[2], "after a node lost its copy")
+        size, inode = journal.stat().st_size, journal.stat().st_ino
         parts.kill("klammd")
         parts.start_klammd()
         revoke(keys[3], "after a restart of klammd")
+        assert journal.stat().st_ino == inode and journal.stat().st_size - size < 100
         assert "identities_" not in parts.log("agent-a") and "differ" not in parts.log("agent-b")
         return f"journal of {size >> 20} MiB; " + "; ".join(notes)
 

@@ -20,23 +20,36 @@ struct book_catalog {
     json_t *keyless; /* {name: true}: users created in this run that have never had a key */
     int64_t day;     /* for which the signing keys are derived; -1: none yet */
     int64_t restrictions, published_ms;
+    /* The entries of the store as klammd found it, which is what most agents have. */
+    int64_t initial_sequence;                      /* 0: they are not complete yet */
+    char initial_digest[IAM_ENTRIES_DIGEST_BYTES]; /* empty: later removals have been forgotten */
 };
+
+static void rebuild_entry(struct book_catalog *c, const char *store_kind, const char *name, bool is_change);
+
+static bool has_changed(const struct book_catalog *c, const char *kind, const char *name)
+{
+    return json_object_get(json_object_get(c->changed, kind), name);
+}
 
 static void note_change(void *ctx, const char *kind, const char *name)
 {
     struct book_catalog *c = ctx;
 
+    /* The store still has the previous document, which belongs to the initial entries. */
+    if (!c->initial_sequence && !has_changed(c, kind, name))
+        rebuild_entry(c, kind, name, false);
     if (!json_object_get(c->changed, kind))
         json_object_set_new(c->changed, kind, json_object());
     json_object_set_new(json_object_get(c->changed, kind), name, json_true());
 }
 
 struct book_catalog *book_catalog_new(struct store *s, const struct config *config,
-                                      const uint8_t sealing[SEAL_KEY_BYTES])
+                                      const uint8_t sealing[SEAL_KEY_BYTES], int64_t now_ms)
 {
     struct book_catalog *c = mem_new(struct book_catalog);
 
-    *c = (struct book_catalog){ .source = { s, config, sealing, 0 }, .changed = json_object(),
+    *c = (struct book_catalog){ .source = { s, config, sealing, now_ms }, .changed = json_object(),
                                 .backlog = json_array(), .keyless = json_object(), .day = -1 };
     iam_entries_init(&c->entries, true);
     rng_system(&c->epoch, sizeof(c->epoch));
@@ -259,9 +272,11 @@ static void work_on_backlog(struct book_catalog *c)
 
     for (size_t n = json_array_size(c->backlog); n; n--) {
         const json_t *item = json_array_get(c->backlog, n - 1);
+        const char *kind = json_string_value(json_array_get(item, 0));
+        const char *name = json_string_value(json_array_get(item, 1));
 
-        rebuild_entry(c, json_string_value(json_array_get(item, 0)),
-                      json_string_value(json_array_get(item, 1)), false);
+        if (!has_changed(c, kind, name))
+            rebuild_entry(c, kind, name, false);
         json_array_remove(c->backlog, n - 1);
         if (n % 32 == 0 && clock_mono_ms() >= until_ms)
             return;
@@ -275,10 +290,19 @@ int64_t book_catalog_update(struct book_catalog *c, int64_t now_ms, int64_t mono
     c->source.now_ms = now_ms;
     if (now_ms / DAY_MS != c->day)
         begin_day(c, now_ms / DAY_MS);
-    apply_changes(c);
+    if (c->initial_sequence)
+        apply_changes(c);
     work_on_backlog(c);
-    c->epoch += iam_entries_prune(&c->entries);
     is_busy = json_array_size(c->backlog);
+    if (!c->initial_sequence && !is_busy) {
+        c->initial_sequence = c->entries.sequence;
+        iam_entries_digest(&c->entries, c->initial_digest);
+        apply_changes(c);
+    }
+    if (iam_entries_prune(&c->entries)) {
+        c->epoch++;
+        c->initial_digest[0] = '\0';
+    }
     is_urgent = c->edition.number ? c->restrictions != c->edition.restrictions : !is_busy;
     if (!is_urgent && (is_busy || c->entries.sequence + 1 == c->edition.number))
         return is_busy;
@@ -309,6 +333,11 @@ struct iam_entries *book_catalog_entries(struct book_catalog *c)
 uint64_t book_catalog_epoch(const struct book_catalog *c)
 {
     return c->epoch;
+}
+
+int64_t book_catalog_find_initial(const struct book_catalog *c, struct str digest)
+{
+    return digest.n && str_is(digest, c->initial_digest) ? c->initial_sequence : -1;
 }
 
 bool book_catalog_refuses(const struct book_catalog *c, struct str action)

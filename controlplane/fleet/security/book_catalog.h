@@ -25,7 +25,7 @@ struct book_edition {
 
 /* All arguments are kept. A store can have one catalog. */
 struct book_catalog *book_catalog_new(struct store *s, const struct config *config,
-                                      const uint8_t sealing[SEAL_KEY_BYTES]);
+                                      const uint8_t sealing[SEAL_KEY_BYTES], int64_t now_ms);
 /* NULL is fine. Always returns NULL. */
 struct book_catalog *book_catalog_free(struct book_catalog *c);
 
@@ -40,6 +40,9 @@ const struct book_edition *book_catalog_edition(const struct book_catalog *c);
 struct iam_entries *book_catalog_entries(struct book_catalog *c);
 /* A number that differs between runs of klammd, and changes when the entries forget their removals. */
 uint64_t book_catalog_epoch(const struct book_catalog *c);
+/* If `digest` is that of the store at startup, returns the sequence of those entries, and otherwise -1. A
+ * change soon after a restart or failover therefore does not make agents fetch everything again. */
+int64_t book_catalog_find_initial(const struct book_catalog *c, struct str digest);
 
 /* Whether the IAM operation `action` must be refused because the entries are too large. From
  * BOOK_CATALOG_BYTES_MAX on, that applies to operations that add entities or tags. Operations that change

@@ -107,13 +107,14 @@ static void serve_legacy(struct book_handout *h, struct book_catalog *catalog, c
 static int64_t find_position(struct book_catalog *catalog, const json_t *request, const char *digest)
 {
     const char *cursor = json_string_value(json_object_get(request, "cursor"));
+    struct str held = str_of(json_string_value(json_object_get(request, "digest")));
     int64_t newest = book_catalog_entries(catalog)->sequence, sequence;
     char *end = NULL;
 
-    if (str_is(str_of(json_string_value(json_object_get(request, "digest"))), digest))
+    if (str_is(held, digest))
         return newest;
     if (!cursor || strtoull(cursor, &end, 16) != book_catalog_epoch(catalog) || *end != ':')
-        return -1;
+        return book_catalog_find_initial(catalog, held);
     sequence = strtoll(end + 1, &end, 10);
     return *end || sequence < 0 || sequence > newest ? -1 : sequence;
 }

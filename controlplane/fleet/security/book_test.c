@@ -55,7 +55,7 @@ static void begin(struct life *l)
     store_set_text(&l->cluster->uuid, "u");
     store_set_text(&l->cluster->kafka_id, "k");
     store_set_text(&l->cluster->current_version, "K1");
-    l->catalog = book_catalog_new(l->store, &l->config, l->sealing);
+    l->catalog = book_catalog_new(l->store, &l->config, l->sealing, now_ms);
 }
 
 static void end(struct life *l)
@@ -267,6 +267,41 @@ static void a_key_follows_its_user_and_is_revoked_at_once(void **state)
     end(&l);
 }
 
+static void a_copy_from_before_a_restart_needs_only_the_changes(void **state)
+{
+    struct book_edition before;
+    struct iam_entries copy;
+    char digest[IAM_ENTRIES_DIGEST_BYTES];
+    OWNED_BUF all = { 0 }, changes = { 0 };
+    struct life l;
+    int64_t sequence;
+
+    (void)state;
+    begin(&l);
+    put(&l, "user", "alice", user("Alice", READ));
+    put_key(&l, "AKIA1", true);
+    put_key(&l, "AKIA2", true);
+    before = update(&l, now_ms);
+    (void)iam_entries_write(book_catalog_entries(l.catalog), -1, SIZE_MAX, &all);
+    book_catalog_free(l.catalog);
+    l.catalog = book_catalog_new(l.store, &l.config, l.sealing, now_ms);
+    assert_int_equal(book_catalog_find_initial(l.catalog, str_of("")), -1);
+    put_key(&l, "AKIA1", false);
+    put_key(&l, "AKIA3", true);
+    assert_string_not_equal(update(&l, now_ms).digest, before.digest);
+
+    sequence = book_catalog_find_initial(l.catalog, str_of(before.digest));
+    assert_int_equal(sequence + 2, book_catalog_entries(l.catalog)->sequence);
+    (void)iam_entries_write(book_catalog_entries(l.catalog), sequence, SIZE_MAX, &changes);
+    iam_entries_init(&copy, true);
+    (void)iam_entries_apply(&copy, str_of(buf_text(&all)));
+    (void)iam_entries_apply(&copy, str_of(buf_text(&changes)));
+    iam_entries_digest(&copy, digest);
+    assert_string_equal(digest, book_catalog_edition(l.catalog)->digest);
+    iam_entries_clear(&copy);
+    end(&l);
+}
+
 static void additions_are_refused_at_the_limit_and_revocations_are_not(void **state)
 {
     char *text = mem_zero(BOOK_CATALOG_BYTES_MAX);
@@ -290,4 +325,5 @@ TEST_MAIN(TEST(a_book_has_active_keys_and_all_policies),
           TEST(the_edition_grows_with_each_change_and_each_day),
           TEST(only_changes_that_may_take_access_away_are_restrictions),
           TEST(a_key_follows_its_user_and_is_revoked_at_once),
+          TEST(a_copy_from_before_a_restart_needs_only_the_changes),
           TEST(additions_are_refused_at_the_limit_and_revocations_are_not))
