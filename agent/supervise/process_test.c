@@ -41,7 +41,17 @@ struct bench {
     char *dir, *program;
     struct process *p;
     int changes;
+    nlink_t task_links; /* at the start; an emulator has threads of its own */
 };
+
+/* Two, and one for each thread. */
+static nlink_t count_task_links(void)
+{
+    struct stat st;
+
+    assert_int_equal(stat("/proc/self/task", &st), 0);
+    return st.st_nlink;
+}
 
 static void on_changed(void *ctx)
 {
@@ -65,6 +75,7 @@ static void start(struct bench *b, const char *program)
     struct wanted_process w = wish(5, false);
 
     memset(b, 0, sizeof(*b));
+    b->task_links = count_task_links();
     b->dir = dir;
     dir = NULL;
     b->program = mem_printf("%s/program", b->dir);
@@ -133,16 +144,14 @@ static void until_state(struct bench *b, const char *state)
 }
 
 /* A thread that still reads the broker's status file returns its memory through the loop. */
-static void await_threads(struct loop *loop)
+static void await_threads(struct bench *b)
 {
     time_t deadline = time(NULL) + DEADLINE_S;
-    struct stat st;
 
     do {
         assert_true(time(NULL) < deadline);
-        assert_int_equal(stat("/proc/self/task", &st), 0);
-        assert_ok(loop_turn(loop, 1));
-    } while (st.st_nlink > 3); /* two links, and one for each thread */
+        assert_ok(loop_turn(b->o.loop, 1));
+    } while (count_task_links() > b->task_links);
 }
 
 static void end(struct bench *b)
@@ -154,7 +163,7 @@ static void end(struct bench *b)
     until_state(b, "gone");
     assert_int_equal(pid_now(b), 0);
     b->p = process_free(b->p);
-    await_threads(b->o.loop);
+    await_threads(b);
     loop_free(b->o.loop);
     mem_free(b->program);
     mem_free(b->dir);

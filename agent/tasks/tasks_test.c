@@ -157,9 +157,13 @@ static void write_status(const struct bench *b, const char *state, int64_t at_ms
 /* Returns the pid once the script has set its signal handler. */
 static pid_t launch_first(struct bench *b)
 {
+    pid_t pid;
+
     want_revision(b, 1);
     RUN_UNTIL(b, has_file(b->dir, "/data/up"));
-    return find_pid(b);
+    pid = find_pid(b);
+    assert_int_not_equal(pid, 0); /* kill() would signal the test's own process group */
+    return pid;
 }
 
 static void close_bench(struct bench *b)
@@ -287,13 +291,14 @@ static void a_silent_process_is_killed_and_launched_again(void **state)
 static void a_removal_survives_the_agent_and_ends_a_process_that_ignores_sigterm(void **state)
 {
     struct bench b;
+    pid_t pid;
 
     (void)state;
     open_bench(&b, "hasty", stubborn_program);
-    (void)launch_first(&b);
+    pid = launch_first(&b);
     send_answer(&b, json_array());
     restart_agent(&b);
-    kill(find_pid(&b), SIGKILL);
+    kill(pid, SIGKILL);
     RUN_UNTIL(&b, strstr(b.seen.reason, "waiting for its configuration"));
     assert_true(tasks_are_down(b.all));
 
