@@ -8,7 +8,7 @@
 
 void rest_klamm_describe_control_plane(struct call *c)
 {
-    c->answer = member_describe(c->member);
+    c->answer = member_describe(c->member, c->config);
 }
 
 void rest_klamm_hand_over_leadership(struct call *c)

@@ -48,7 +48,7 @@ static void finish(struct call *c, const json_t *told)
 {
     struct doctor d = { c->store, c->config, clock_mono_ms(), told, json_array() };
     json_t *notices = doctor_exposure(&d);
-    json_auto_t *control_plane = member_describe(c->member);
+    json_auto_t *control_plane = member_describe(c->member, c->config);
 
     look_at_klammd(&d);
     control_plane_add_findings(control_plane, d.findings);

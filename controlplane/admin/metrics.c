@@ -201,7 +201,7 @@ static void put_expiries(struct store *s, const struct ca *ca, struct metrics *m
 static void render(struct store *s, const struct config *config, struct fleet *fleet, struct member *member,
                    struct metrics *m)
 {
-    json_auto_t *control_plane = member_describe(member);
+    json_auto_t *control_plane = member_describe(member, config);
 
     put_clusters(s, m);
     put_processes(s, m);

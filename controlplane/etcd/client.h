@@ -2,7 +2,11 @@
  *
  * A call blocks, and tries one endpoint after the other until one responds or the deadline passes. A request
  * can therefore be applied more than once, even after the call has returned, so every write must be
- * idempotent or conditional. A client belongs to one thread. */
+ * idempotent or conditional. A client belongs to one thread. The time that one attempt may take is derived
+ * from etcd.lease.
+ *
+ * All clients of a process use one etcd cluster: the first that responds, until etcd_select_cluster chooses
+ * another. An endpoint of another cluster counts as unreachable, although it may have applied the request. */
 #ifndef KLAMM_CONTROLPLANE_ETCD_CLIENT_H
 #define KLAMM_CONTROLPLANE_ETCD_CLIENT_H
 
@@ -14,6 +18,9 @@
 #include "common/mem.h"
 #include "controlplane/config/etcd.h"
 
+/* A format for the IDs of an endpoint's cluster and of the selected one. */
+#define ETCD_OTHER_CLUSTER "it belongs to the etcd cluster %llx, but klammd uses %llx"
+
 struct etcd;
 
 /* `config` is kept. Call curl_global_init first. */
@@ -23,8 +30,16 @@ struct etcd *etcd_free(struct etcd *e);
 DEFINE_OWNED(etcd)
 
 const struct etcd_config *etcd_get_config(const struct etcd *e);
-/* No further attempt starts once `*stop` is true. `stop` is kept. */
+/* A call ends within a second once `*stop` is true. `stop` is kept. */
 void etcd_stop_on(struct etcd *e, const atomic_bool *stop);
+/* When the last attempt ended, by the monotonic clock. Safe from any thread. */
+int64_t etcd_get_activity_ms(const struct etcd *e);
+
+/* The ID of the cluster in use; 0: none has responded yet. */
+uint64_t etcd_get_cluster(const struct etcd *e);
+void etcd_select_cluster(struct etcd *e, uint64_t cluster);
+/* Returns the cluster ID in the header of a response, or 0. */
+uint64_t etcd_read_cluster(const json_t *response);
 
 /* Posts `request` to a path such as "/v3/kv/range". `deadline_ms` is a time of the monotonic clock; one
  * attempt is made even if it has passed. The caller owns `*ret`.
@@ -36,9 +51,17 @@ void etcd_stop_on(struct etcd *e, const atomic_bool *stop);
  *   ERR_INVALID      etcd refused the request for another reason */
 err_t etcd_call(struct etcd *e, const char *path, const json_t *request, int64_t deadline_ms, json_t **ret,
                 struct why *reterr);
-/* One attempt at one endpoint, which needs no quorum. */
-err_t etcd_call_endpoint(struct etcd *e, unsigned endpoint, const char *path, json_t **ret,
-                         struct why *reterr);
+/* One attempt at one endpoint, which may be of any cluster and need not have a quorum. `request` may be NULL.
+ */
+err_t etcd_call_endpoint(struct etcd *e, unsigned endpoint, const char *path, const json_t *request,
+                         int64_t timeout_ms, json_t **ret, struct why *reterr);
+/* Likewise for a streaming call, which may last for as long as data arrives. `take` gets the `result` of each
+ * message, and its error ends the call. */
+err_t etcd_stream_endpoint(struct etcd *e, unsigned endpoint, const char *path,
+                           err_t (*take)(void *ctx, const json_t *result, struct why *reterr), void *ctx,
+                           struct why *reterr);
+/* The endpoint's wall clock in its last response, to the second; 0: unknown. */
+int64_t etcd_get_date_ms(const struct etcd *e);
 
 /* Reads a 64-bit member, which the gateway writes as a string and omits if it is 0. */
 int64_t etcd_get_number(const json_t *o, const char *member);

@@ -1,7 +1,10 @@
 #include "controlplane/etcd/kv.h"
 
 #include "common/base64.h"
+#include "common/clock.h"
 #include "common/invariant.h"
+
+enum { PROBE_MS_MAX = 3000 };
 
 static json_t *encode_bytes(struct slice bytes)
 {
@@ -92,6 +95,7 @@ err_t etcd_read(struct etcd *e, const struct etcd_range *range, int64_t deadline
     if (result)
         return result;
     ret->revision = etcd_get_number(json_object_get(response, "header"), "revision");
+    ret->cluster = etcd_read_cluster(response);
     return add_entries(e, response, ret, reterr);
 }
 
@@ -231,33 +235,49 @@ err_t etcd_revoke_lease(struct etcd *e, int64_t lease, int64_t deadline_ms, stru
     return result == ERR_NOT_FOUND ? ERR_OK : result;
 }
 
-static json_t *describe_endpoint(struct etcd *e, unsigned i)
+int64_t etcd_get_probe_ms(const struct etcd_config *config)
 {
-    const char *url = etcd_get_config(e)->endpoints[i];
-    json_auto_t *status = NULL;
+    return config->lease_s * 1000 / 3 < PROBE_MS_MAX ? config->lease_s * 1000 / 3 : PROBE_MS_MAX;
+}
+
+static json_t *describe_endpoint(struct etcd *e, unsigned i, struct etcd_sighting *ret)
+{
+    const struct etcd_config *config = etcd_get_config(e);
+    const char *url = config->endpoints[i];
+    json_auto_t *status = NULL, *problem = NULL;
+    uint64_t selected = etcd_get_cluster(e);
     const json_t *leader;
-    json_t *problem;
     struct why reason;
 
-    if (etcd_call_endpoint(e, i, "/v3/maintenance/status", &status, &reason)) {
+    *ret = (struct etcd_sighting){ 0 };
+    if (etcd_call_endpoint(e, i, "/v3/maintenance/status", NULL, etcd_get_probe_ms(config), &status,
+                           &reason)) {
         size_t skipped = strncmp(reason.text, url, strlen(url)) == 0 ? strlen(url) + 2 : 0;
 
         return json_pack("{s:s, s:b, s:o*}", "url", url, "healthy", 0, "problem",
                          json_string(reason.text + skipped));
     }
+    ret->cluster = etcd_read_cluster(status);
+    ret->clock_offset_ms = etcd_get_date_ms(e) ? etcd_get_date_ms(e) - clock_mono_ms() : 0;
     leader = json_object_get(status, "leader");
-    problem = json_array_get(json_object_get(status, "errors"), 0);
+    if (selected && ret->cluster != selected)
+        problem =
+            json_sprintf(ETCD_OTHER_CLUSTER, (unsigned long long)ret->cluster, (unsigned long long)selected);
+    else
+        problem = json_incref(json_array_get(json_object_get(status, "errors"), 0));
     return json_pack("{s:s, s:b, s:O*, s:b, s:I, s:O*}", "url", url, "healthy", leader && !problem, "version",
                      json_object_get(status, "version"), "leader",
                      json_equal(leader, json_object_get(json_object_get(status, "header"), "member_id")),
                      "databaseBytes", (json_int_t)etcd_get_number(status, "dbSize"), "problem", problem);
 }
 
-json_t *etcd_describe_endpoints(struct etcd *e)
+json_t *etcd_describe_endpoints(struct etcd *e, struct etcd_sighting *ret_sightings)
 {
     json_t *endpoints = json_array();
+    struct etcd_sighting ignored;
 
     for (unsigned i = 0; i < etcd_get_config(e)->endpoints_n; i++)
-        json_array_append_new(endpoints, describe_endpoint(e, i));
+        json_array_append_new(endpoints,
+                              describe_endpoint(e, i, ret_sightings ? &ret_sightings[i] : &ignored));
     return endpoints;
 }

@@ -21,6 +21,7 @@ struct etcd_result {
     bool succeeded; /* a transaction's conditions held */
     bool has_more;  /* the limit of a range cut it short */
     int64_t revision;
+    uint64_t cluster;           /* of a read */
     struct etcd_entry *entries; /* sorted by key */
     size_t n;
 };
@@ -73,7 +74,16 @@ err_t etcd_renew_lease(struct etcd *e, int64_t lease, int64_t deadline_ms, struc
 /* Deletes the lease's keys. Succeeds if the lease does not exist. */
 err_t etcd_revoke_lease(struct etcd *e, int64_t lease, int64_t deadline_ms, struct why *reterr);
 
-/* Returns one object per endpoint: {url, healthy, version, leader, databaseBytes, problem}. */
-json_t *etcd_describe_endpoints(struct etcd *e);
+/* What an endpoint has revealed about itself; 0: nothing. */
+struct etcd_sighting {
+    uint64_t cluster;
+    int64_t clock_offset_ms; /* its wall clock minus this machine's monotonic clock */
+};
+
+/* The time that an endpoint, or another klammd, gets to respond to a probe. */
+int64_t etcd_get_probe_ms(const struct etcd_config *config);
+/* Returns one object per endpoint: {url, healthy, version, leader, databaseBytes, problem}. `ret_sightings`
+ * is NULL, or has room for all endpoints. */
+json_t *etcd_describe_endpoints(struct etcd *e, struct etcd_sighting *ret_sightings);
 
 #endif

@@ -12,12 +12,12 @@ enum {
     EAGER_POLL_MS = 20, /* during a change of leader */
     ANNOUNCE_MS = 1000, /* between reports of nothing but progress */
     CHECKPOINT_RETRY_MS = 5000,
-    CALL_MS = 1000,
+    CALLS_PER_LEASE = 3, /* at each endpoint */
 };
 
 static int64_t make_deadline(const struct member *m)
 {
-    return clock_mono_ms() + (int64_t)CALL_MS * m->config->etcd.endpoints_n;
+    return clock_mono_ms() + m->config->etcd.lease_s * 1000 / CALLS_PER_LEASE * m->config->etcd.endpoints_n;
 }
 
 static enum member_role get_role(struct member *m)

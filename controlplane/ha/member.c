@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/clock.h"
@@ -64,7 +65,7 @@ static void *monitor_endpoints(void *ctx)
     OWNED(etcd) e = etcd_new(&m->config->etcd);
 
     while (!atomic_load(&m->stop)) {
-        json_t *endpoints = etcd_describe_endpoints(e);
+        json_t *endpoints = etcd_describe_endpoints(e, NULL);
 
         pthread_mutex_lock(&m->lock);
         store_set_json(&m->endpoints, endpoints);
@@ -261,7 +262,15 @@ static json_t *describe_member(const struct control *c, const struct control_mem
                      is_standby && *of->problem.text ? of->problem.text : NULL);
 }
 
-json_t *member_describe(struct member *m)
+static json_t *describe_backup_age(const struct config *config)
+{
+    OWNED_MEM char *path = mem_printf("%s/last-backup", config->data_dir);
+    struct stat st;
+
+    return stat(path, &st) ? NULL : json_integer(clock_wall_ms() / 1000 - st.st_mtime);
+}
+
+json_t *member_describe(struct member *m, const struct config *config)
 {
     const struct control *c;
     struct member_view view;
@@ -269,7 +278,8 @@ json_t *member_describe(struct member *m)
     bool is_current;
 
     if (!m)
-        return json_pack("{s:s, s:s}", "mode", "SINGLE", "version", version_text());
+        return json_pack("{s:s, s:s, s:o*}", "mode", "SINGLE", "version", version_text(), "backupAgeSeconds",
+                         describe_backup_age(config));
     member_get_view(m, &view);
     if (view.role == MEMBER_LEADER) /* the last read of etcd can lack the newest commits */
         view.control.head.position = m->head.position;
@@ -287,5 +297,6 @@ json_t *member_describe(struct member *m)
                   m->endpoints ? json_deep_copy(m->endpoints) : json_array());
     pthread_mutex_unlock(&m->lock);
     json_object_set_new(o, "version", json_string(version_text()));
+    json_object_set_new(o, "backupAgeSeconds", describe_backup_age(config));
     return o;
 }

@@ -52,6 +52,6 @@ err_t member_hand_over(struct member *m, const char *name, bool is_dry, char ret
                        struct why *reterr);
 
 /* Returns the response of KlammDescribeControlPlane. `m` is NULL for a single klammd. */
-json_t *member_describe(struct member *m);
+json_t *member_describe(struct member *m, const struct config *config);
 
 #endif

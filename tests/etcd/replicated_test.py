@@ -111,12 +111,12 @@ def a_commit_that_etcd_delays_takes_effect_once():
     with Replicated() as parts:
         parts.start_etcd()
         parts.start_klammd()
-        parts.convert(lease_s=LONG_LEASE_S)
+        parts.convert(lease_s=9)  # an attempt ends after 1.5 s
         kafka = parts.client()
         arn = create_configuration(kafka, "counted")
         for revision in (2, 3):
             parts.children["etcd1"].send_signal(signal.SIGSTOP)
-            threading.Timer(1.2, parts.children["etcd1"].send_signal, [signal.SIGCONT]).start()
+            threading.Timer(1.8, parts.children["etcd1"].send_signal, [signal.SIGCONT]).start()
             assert kafka.update_configuration(Arn=arn, ServerProperties=b"")["LatestRevision"]["Revision"] == revision
         assert parts.log(FIRST).count("klammd_restarting") == 1  # for the conversion
 
