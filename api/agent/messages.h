@@ -56,9 +56,14 @@
  *   answer   identities: {reset, changes, cursor, digest}
  *
  * `cursor` is opaque to the agent. If klammd cannot continue from it and the digests differ, it sets `reset`
- * and starts from the beginning. An answer without `digest` is one page of several and has no processes; the
- * agent polls again at once. The answer has no `identities` if no process of the node uses them. The
+ * and starts from the beginning. klammd also continues without `reset` when it recognizes the agent's digest
+ * as that of the store at startup. An answer without `digest` is one page of several and has no processes;
+ * the agent polls again at once. The answer has no `identities` if no process of the node uses them. The
  * processes in `legacy`, and all those of an agent that sends no `identities`, get a self-contained iam.json.
+ *
+ * When a node's `address` changes, the wanted `host` and `properties` of its processes change without a new
+ * revision. A seen process has `servesAt` while it still serves at another address that the node has, and
+ * klammd then leaves it there until its turn (controlplane/fleet/network/relocations.h).
  *
  * Wanted "stopped": it is stopped in order, keeps its volume and is not launched until a newer revision
  * wants it to run; the agent answers with seen "stopped". An agent that does not know the word goes on
