@@ -1,6 +1,7 @@
 /* The API operations that start and cancel the drain of a node (docs/guides/maintenance.md). */
 #include "controlplane/admin/nodes.h"
 #include "controlplane/fleet/drain/drain.h"
+#include "controlplane/fleet/nodes/etcd_guard.h"
 #include "controlplane/fleet/nodes/node_drain.h"
 #include "controlplane/fleet/nodes/node_guard.h"
 #include "controlplane/fleet/rebalance.h"
@@ -21,6 +22,18 @@ static void refuse_during_maintenance(struct call *c, const struct node *n)
                           "maintenance first.",
                           n->name, cluster->name, p->host);
     }
+}
+
+static void warn_about_etcd(struct call *c, const char *node)
+{
+    const char *url = etcd_guard_find_endpoint(c->store, &c->config->etcd, node);
+
+    if (url && c->answer)
+        json_object_set_new(c->answer, "warning",
+                            json_sprintf("The machine also runs the etcd member %s, which a drain does not "
+                                         "move. Check `klammd etcd status` before you shut it down, and then "
+                                         "run `klammd etcd replace-member`.",
+                                         url));
 }
 
 void rest_klamm_drain_node(struct call *c)
@@ -55,6 +68,7 @@ void rest_klamm_drain_node(struct call *c)
     store_begin(c->store);
     node_drain_start(&a, n, moves, json_integer_value(rate) << 20);
     rest_commit_node(c);
+    warn_about_etcd(c, n->name);
 }
 
 void rest_klamm_cancel_node_drain(struct call *c)

@@ -1,7 +1,9 @@
 /* The API operations for cordons and maintenance (docs/guides/maintenance.md). */
 #include "controlplane/admin/nodes.h"
+#include "controlplane/fleet/nodes/etcd_guard.h"
 #include "controlplane/fleet/nodes/maintenance.h"
 #include "controlplane/fleet/nodes/node_guard.h"
+#include "controlplane/ha/member.h"
 #include "controlplane/store/node_state.h"
 
 #define ACCEPT "acceptUnavailable"
@@ -50,6 +52,8 @@ static void validate_accepted_name(struct call *c, const char *text)
     const char *slash = strchr(text, '/');
     struct str cluster = slash ? str_make(text, (size_t)(slash - text)) : str_of(text);
 
+    if (strcmp(text, ETCD_GUARD_WAIVER) == 0)
+        return;
     if (!store_cluster_named(c->store, cluster))
         call_bad(c, ACCEPT,
                  ACCEPT ": an item must be CLUSTER/TOPIC or CLUSTER, but no cluster is named '%s'.",
@@ -81,9 +85,19 @@ static bool is_already_started(struct call *c, const struct node *n, const json_
     return state == NODE_MAINTENANCE_ACTIVE;
 }
 
+/* Appends the reason if not. */
+static bool keeps_etcd_quorum(const struct call *c, const char *node, struct buf *ret)
+{
+    json_auto_t *status = member_describe(c->member, c->config);
+
+    return etcd_guard_judge(c->store, &c->config->etcd,
+                            json_object_get(json_object_get(status, "etcd"), "endpoints"), node, ret);
+}
+
 /* Returns whether the call goes on. Otherwise it has been answered or refused. */
 static bool may_start(struct call *c, const struct node *n, const json_t *accepted)
 {
+    OWNED_BUF loss = { 0 };
     struct why reason;
 
     if (refuse_if_draining(c, n))
@@ -92,6 +106,12 @@ static bool may_start(struct call *c, const struct node *n, const json_t *accept
         rest_klamm_describe_node(c);
     else if (node_guard_check_start(c->store, n->name, &reason))
         call_conflict(c, "nodeName", "Node %s cannot enter maintenance now. %s", n->name, reason.text);
+    else if (!node_guard_accepts_cluster(accepted, ETCD_GUARD_WAIVER) &&
+             !keeps_etcd_quorum(c, n->name, &loss))
+        call_conflict(c, "nodeName",
+                      "Node %s cannot be stopped safely. %s Without a quorum, nothing can be changed or "
+                      "healed. To accept that, use --accept-unavailable " ETCD_GUARD_WAIVER ".",
+                      n->name, buf_text(&loss));
     return !c->answer && !call_refused(c);
 }
 
@@ -117,6 +137,7 @@ static bool passes_guard(struct call *c, const json_t *results)
 /* What the caller's list of accepted names lets through; empty if the guard would pass without it. */
 static void describe_accepted(const struct call *c, const json_t *results, struct buf *ret)
 {
+    (void)keeps_etcd_quorum(c, c->checked_node, ret);
     for (size_t i = 0; i < json_array_size(results); i++) {
         json_t *result = json_array_get(results, i), *one = json_pack("[O]", result);
         const json_t *partitions = json_object_get(json_object_get(result, "answer"), "accepted");
@@ -171,6 +192,7 @@ void rest_klamm_start_node_maintenance(struct call *c)
     const struct node *n = rest_find_node(c, false);
     const json_t *accepted = json_object_get(c->body, ACCEPT);
     unsigned stopped, processes;
+    bool needs_check;
 
     if (!n)
         return;
@@ -179,12 +201,14 @@ void rest_klamm_start_node_maintenance(struct call *c)
     if (call_refused(c) || !may_start(c, n, accepted))
         return;
     maintenance_count(c->store, n->name, &stopped, &processes);
-    if (c->dry || !processes) {
+    /* The warning about an accepted loss is added after the check. */
+    needs_check = processes || node_guard_accepts_cluster(accepted, ETCD_GUARD_WAIVER);
+    if (c->dry || !needs_check) {
         store_begin(c->store);
         maintenance_start(c->store, n->name, accepted, c->now_ms);
         rest_commit_node(c);
     }
-    if (!processes)
+    if (!needs_check)
         return;
     c->checked_node = arena_text(c->arena, str_of(n->name));
     c->checked_accepted = accepted;

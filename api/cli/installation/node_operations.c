@@ -22,8 +22,8 @@ struct watch {
 
 static const struct cli_option maintenance_options[] = {
     { "accept-unavailable", "NAME",
-      "with start: accept that the topic CLUSTER/TOPIC, or the whole cluster CLUSTER, may be unavailable; "
-      "can be repeated" },
+      "with start: accept that the topic CLUSTER/TOPIC, the whole cluster CLUSTER, or klammd's etcd (@etcd) "
+      "may be unavailable; can be repeated" },
     FOLLOW_OPTIONS,
     { NULL, NULL, NULL },
 };
@@ -238,8 +238,8 @@ const struct cli_command cli_node_operation_commands[] = {
       "  end     start them, wait until they are in sync, move leaders back\n"
       "  cancel  undo a start in progress, or stop waiting for an end\n"
       "  status  show the latest start or end, and follow it if it is running\n"
-      "A start is refused if a partition would fall below min.insync.replicas, or a metadata quorum would "
-      "lose its majority. A node in maintenance may reboot or stay offline, and is never replaced "
+      "A start is refused if a partition would fall below min.insync.replicas, or a metadata quorum or "
+      "etcd would lose its majority. A node in maintenance may reboot or stay offline, and is never replaced "
       "automatically.\n"
       "Interrupting the command does not stop the operation.",
       2, 2, maintenance_options, CLI_CALLS, run_maintenance },
