@@ -20,6 +20,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/objects"))
 from servers import TOOLS, ServerError  # noqa: E402
 
+ETCD_FILES = ROOT / "scripts/etcd-files.sh"
 NEW_ETCD = "v3.6.17"
 NEW_ETCD_MAIN = """package main
 
@@ -84,14 +85,17 @@ class EtcdFiles:
         self.home, self.addresses = home, addresses
         self.program = find_program()
         self.urls = {name: f"https://{address}:2379" for name, address in addresses.items()}
-        subprocess.run([ROOT / "scripts/etcd-files.sh", home, *(f"{name}={at}" for name, at in addresses.items())],
+        subprocess.run([ETCD_FILES, home, *(f"{name}={at}" for name, at in addresses.items())],
                        check=True, stdout=subprocess.DEVNULL)
         for name in addresses:
-            with tarfile.open(home / f"{name}.tar") as archive:
-                archive.extractall(home / name)
+            self.unpack(name)
         self.client = home / next(iter(addresses)) / "etc/klamm/etcd"
         self.tls = ssl.create_default_context(cafile=self.client / "ca.crt")
         self.tls.load_cert_chain(self.client / "client.crt", self.client / "client.key")
+
+    def unpack(self, name: str) -> None:
+        with tarfile.open(self.home / f"{name}.tar") as archive:
+            archive.extractall(self.home / name)
 
     def command(self, name: str, *options: str) -> list[str]:
         lines = (self.home / name / "etc/default/etcd").read_text().splitlines()

@@ -153,10 +153,15 @@ scheduled_backup_is_written() {
 
 has_state() { klamm control status | grep -qE "^$1 .*$2"; }
 
+etcd_is_healthy() { # ADDRESS
+    klammd etcd status --endpoints "https://$1:2379" --ca-file /etc/klamm/etcd/ca.crt \
+        --cert-file /etc/klamm/etcd/client.crt --key-file /etc/klamm/etcd/client.key
+}
+
 converted_to_etcd() { # as in docs/guides/high-availability.md, with a long lease because emulation is slow
     printf 'etcd:\n  lease: 20s\n' >>/etc/klamm/klammd.yaml
     /usr/share/klamm/etcd-files /root/etcd host1=127.0.0.1 && tar -C / -xf /root/etcd/host1.tar &&
-        systemctl restart etcd &&
+        systemctl daemon-reload && systemctl restart etcd && until_true 90 etcd_is_healthy 127.0.0.1 &&
         klammd etcd convert --name host1 --endpoints https://127.0.0.1:2379 --ca-file /etc/klamm/etcd/ca.crt \
             --cert-file /etc/klamm/etcd/client.crt --key-file /etc/klamm/etcd/client.key &&
         until_true 90 has_state host1 LEADER && until_true 90 both_connected
@@ -176,6 +181,14 @@ reverted_from_etcd() {
         until_true 90 both_connected && klamm control status -o json | grep -q SINGLE
 }
 
+etcd_has_failed_often() { [ "$(systemctl show -P NRestarts etcd)" -gt 5 ]; }
+
+etcd_outlasts_a_missing_address() {
+    systemctl stop etcd && rm -r /var/lib/etcd/klamm && /usr/share/klamm/etcd-files /root/etcd host1=10.99.0.1 &&
+        tar -C / -xf /root/etcd/host1.tar && systemctl start etcd && until_true 120 etcd_has_failed_often &&
+        ip address add 10.99.0.1/32 dev lo && until_true 90 etcd_is_healthy 10.99.0.1
+}
+
 second_boot() {
     local expected
     . /etc/klamm/admin.env
@@ -192,6 +205,7 @@ second_boot() {
     claim the_leader_hands_over handed_over
     claim etcd_does_not_log_every_request test "$(journalctl -u etcd -b | wc -l)" -lt 200
     claim klammd_reverts_from_etcd reverted_from_etcd
+    claim etcd_starts_when_its_address_appears etcd_outlasts_a_missing_address
     claim who_removes_the_agent_stops_its_brokers eval 'dpkg -r klamm-agent && nothing_runs_on_node_a'
     echo "all claims were tried"
     systemctl poweroff

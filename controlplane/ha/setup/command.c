@@ -13,36 +13,59 @@
 
 static const struct subcommand {
     const char *name;
-    err_t (*run)(const struct setup_options *o, struct why *reterr);
     const char *options; /* the letters of those that it accepts */
-    bool has_operand;
+    bool has_operand, edits_config;
+    /* One of these is set. */
+    err_t (*run)(const struct setup_options *o, struct why *reterr);
+    err_t (*run_on_etcd)(const struct setup_options *o, struct etcd_survey *s, struct why *reterr);
 } subcommands[] = {
-    { "convert", setup_convert, "ceACKpnarL", false }, { "token", setup_create_token, "c", false },
-    { "join", setup_join, "ceACKnalds", true },       { "remove", setup_remove, "c", true },
-    { "revert", setup_revert, "cf", false },
+    { "convert", "ceACKpnarL", .edits_config = true, .run = setup_convert },
+    { "token", "c", .run = setup_create_token },
+    { "join", "ceACKnalds", .has_operand = true, .edits_config = true, .run = setup_join },
+    { "remove", "c", .has_operand = true, .run = setup_remove },
+    { "revert", "cf", .edits_config = true, .run = setup_revert },
+    { "status", "ceACKo", .run_on_etcd = setup_show_status },
+    { "snapshot", "ceACK", .has_operand = true, .run_on_etcd = setup_save_snapshot },
+    { "defragment", "ceACKf", .run_on_etcd = setup_defragment },
+    { "replace-member", "c", .has_operand = true, .edits_config = true, .run_on_etcd = setup_replace_member },
 };
 
 static int print_usage(FILE *to)
 {
     (void)fputs(
-        "usage: klammd etcd convert --endpoints URL,... [--prefix PATH] [--lease 3s] [--replace] "
-        "[OPTION...]\n"
-        "       klammd etcd token\n"
-        "       klammd etcd join TOKEN --listen ADDRESS[:PORT] [--data-dir DIR] [--no-start] [OPTION...]\n"
-        "       klammd etcd remove NAME\n"
-        "       klammd etcd revert [--force]\n\n"
-        "convert copies this klammd's state to etcd, so that standbys can take over. --replace overwrites "
-        "the\n"
-        "installation's data in etcd. token prints a token with which one standby can join within an hour; "
-        "'-'\n"
-        "in its place reads it from standard input. remove forgets a klammd that is gone. revert makes this\n"
-        "klammd run alone again; with --force it does so from its own copy, without etcd.\n\n"
-        "  --ca-file FILE     the CA that signed etcd's certificates\n"
-        "  --cert-file FILE   this klammd's client certificate for etcd\n"
-        "  --key-file FILE    its private key\n"
-        "  --name NAME        the name of this klammd; default: the host name\n"
-        "  --address HOST     where agents and other klammds reach it; default: its listeners' address\n"
-        "  --config FILE      for all commands; default: " SETUP_CONFIG "\n",
+        "usage: klammd etcd COMMAND [--config FILE]\n\n"
+        "Commands for klammds:\n"
+        "  convert --endpoints URL,... [--prefix PATH] [--lease 3s] [--replace] [OPTION...]\n"
+        "      Copy this klammd's state to etcd, so that standbys can take over. --replace\n"
+        "      overwrites the installation's data in etcd.\n"
+        "  token\n"
+        "      Print a token with which one standby can join within an hour.\n"
+        "  join TOKEN --listen ADDRESS[:PORT] [--data-dir DIR] [--no-start] [OPTION...]\n"
+        "      Set this machine up as a standby. '-' reads the token from standard input.\n"
+        "  remove NAME\n"
+        "      Forget a klammd that is gone.\n"
+        "  revert [--force]\n"
+        "      Make this klammd run alone again; with --force from its own copy, without etcd.\n\n"
+        "Commands for etcd itself:\n"
+        "  status [-o json]\n"
+        "      Show each member. The exit status is 0 only if all are healthy.\n"
+        "  snapshot FILE\n"
+        "      Save a verified snapshot of etcd's database.\n"
+        "  defragment [--force]\n"
+        "      Free unused space and clear the NOSPACE alarm; with --force even if that pauses\n"
+        "      a member that the quorum needs.\n"
+        "  replace-member NAME=ADDRESS\n"
+        "      Remove a lost member, and add its replacement at the same or a new address.\n\n"
+        "Options:\n"
+        "  --config FILE        default: " SETUP_CONFIG "\n"
+        "  --endpoints URL,...  etcd's client URLs; status, snapshot and defragment then ignore\n"
+        "                       klammd.yaml\n"
+        "  --ca-file FILE       the CA that signed etcd's certificates\n"
+        "  --cert-file FILE     this klammd's client certificate for etcd\n"
+        "  --key-file FILE      its private key\n"
+        "  --name NAME          the name of this klammd; default: the host name\n"
+        "  --address HOST       where agents and other klammds reach it; default: its listeners'\n"
+        "                       address\n",
         to);
     return to == stdout ? 0 : 2;
 }
@@ -75,6 +98,10 @@ static bool take_option(struct setup_options *o, int letter, const char *name)
 
     if (strchr(key, '-'))
         *strchr(key, '-') = '_';
+    if (letter == 'o') {
+        o->prints_json = strcmp(optarg, "json") == 0;
+        return o->prints_json || strcmp(optarg, "table") == 0;
+    }
     if (strchr("ACK", letter))
         return !json_object_set_new(o->section, key, make_absolute(optarg));
     if (strchr("epnaL", letter))
@@ -99,15 +126,38 @@ static bool parse_arguments(int argc, char **argv, const struct subcommand *comm
         { "listen", required_argument, NULL, 'l' },   { "data-dir", required_argument, NULL, 'd' },
         { "replace", no_argument, NULL, 'r' },        { "force", no_argument, NULL, 'f' },
         { "no-start", no_argument, NULL, 's' },       { "lease", required_argument, NULL, 'L' },
-        { 0 },
+        { "output", required_argument, NULL, 'o' },   { 0 },
     };
     int letter, index = 0;
 
-    while ((letter = getopt_long(argc, argv, "", options, &index)) != -1)
+    while ((letter = getopt_long(argc, argv, "o:", options, &index)) != -1)
         if (!strchr(command->options, letter) || !take_option(o, letter, options[index].name))
             return false;
     o->operand = argv[optind];
     return argc - optind == command->has_operand && (o->listen || command->run != setup_join);
+}
+
+static err_t survey_and_run(const struct subcommand *command, const struct setup_options *o,
+                            struct why *reterr)
+{
+    __attribute__((cleanup(etcd_config_done))) struct etcd_config given = { 0 };
+    OWNED(config) config = NULL;
+    OWNED_ETCD_SURVEY s = { 0 };
+    err_t e;
+
+    if (json_object_size(o->section)) {
+        json_object_set_new(o->section, "name", json_string("unused"));
+        e = etcd_config_read(&given, o->section, o->config_path, reterr);
+    } else {
+        e = config_load(o->config_path, &config, reterr);
+    }
+    if (e)
+        return e;
+    s.config = config ? &config->etcd : &given;
+    if (!s.config->endpoints_n)
+        return why(reterr, ERR_CONFLICT, "%s has no etcd section", o->config_path);
+    etcd_take_survey(&s);
+    return command->run_on_etcd(o, &s, reterr);
 }
 
 int etcd_command(int argc, char **argv)
@@ -127,11 +177,14 @@ int etcd_command(int argc, char **argv)
         return print_usage(stderr);
     (void)signal(SIGPIPE, SIG_IGN);
     umask(022);
-    e = curl_global_init(CURL_GLOBAL_DEFAULT) ? why(&reason, ERR_NOMEM, "cannot initialize libcurl")
-                                              : command->run(&o, &reason);
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    if (curl_global_init(CURL_GLOBAL_DEFAULT))
+        e = why(&reason, ERR_NOMEM, "cannot initialize libcurl");
+    else
+        e = command->run ? command->run(&o, &reason) : survey_and_run(command, &o, &reason);
     if (!e)
         return 0;
-    if (command->run != setup_create_token && command->run != setup_remove)
+    if (command->edits_config)
         config_discard_draft(o.config_path);
     (void)fprintf(stderr, "klammd etcd %s: %s\n", command->name, reason.text);
     return 1;

@@ -1,7 +1,8 @@
-/* command - `klammd etcd`: sets replicated klammds up, and takes them apart
+/* command - `klammd etcd`: sets replicated klammds up, takes them apart, and maintains their etcd
  * (docs/guides/high-availability.md).
  *
- * Exit codes: 0 done, 1 not done, 2 wrong command line. A command that was interrupted can be run again. */
+ * Exit codes: 0 done, 1 not done or not healthy, 2 wrong command line. A command that was interrupted can be
+ * run again. */
 #ifndef KLAMM_CONTROLPLANE_HA_SETUP_COMMAND_H
 #define KLAMM_CONTROLPLANE_HA_SETUP_COMMAND_H
 

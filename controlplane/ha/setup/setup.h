@@ -3,6 +3,7 @@
 #define KLAMM_CONTROLPLANE_HA_SETUP_SETUP_H
 
 #include "controlplane/config/config.h"
+#include "controlplane/etcd/survey.h"
 #include "controlplane/ha/journal.h"
 
 #define SETUP_CONFIG "/etc/klamm/klammd.yaml"
@@ -12,7 +13,7 @@ enum { SETUP_CALL_MS = 10000 };
 struct setup_options {
     const char *config_path, *operand, *listen, *data_dir;
     json_t *section; /* the settings of the etcd section that were given as options */
-    bool replaces, is_forced, no_start;
+    bool replaces, is_forced, no_start, prints_json;
 };
 
 /* An installation's view of etcd. */
@@ -40,5 +41,11 @@ err_t setup_revert(const struct setup_options *o, struct why *reterr);
 err_t setup_remove(const struct setup_options *o, struct why *reterr);
 err_t setup_create_token(const struct setup_options *o, struct why *reterr);
 err_t setup_join(const struct setup_options *o, struct why *reterr);
+
+/* These work on etcd itself, and need neither a running klammd nor its data. `s` has been taken. */
+err_t setup_show_status(const struct setup_options *o, struct etcd_survey *s, struct why *reterr);
+err_t setup_save_snapshot(const struct setup_options *o, struct etcd_survey *s, struct why *reterr);
+err_t setup_defragment(const struct setup_options *o, struct etcd_survey *s, struct why *reterr);
+err_t setup_replace_member(const struct setup_options *o, struct etcd_survey *s, struct why *reterr);
 
 #endif
