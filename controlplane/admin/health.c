@@ -100,15 +100,10 @@ static json_t *describe_uploads(const struct health_uploads *u)
 static json_t *item(struct call *c, const struct cluster *cluster)
 {
     const struct operation *o = act_operation(c->store, cluster);
-    const char *trouble;
     struct health h;
     json_t *ret;
 
     health_of_cluster(c->store, c->config, cluster, &h);
-    trouble = h.unknown[PROCESS_BROKER] ? store_trouble(c->store) : NULL;
-    if (trouble)
-        health_add(&h, HEALTH_WARNING, CAUSE_STATE_UNKNOWN, NULL, "klammd is not accepting reports. %s",
-                   trouble);
     ret = json_pack("{s:s, s:s, s:s, s:s, s:o, s:i, s:i, s:i, s:i}", "clusterArn", cluster->arn,
                     "clusterName", cluster->name, "state", node_state_cluster_state(c->store, cluster),
                     "severity", health_severity_name(h.severity), "sentences", list_sentences(&h), "brokers",

@@ -48,7 +48,7 @@ static void look_at_run(struct doctor *d, const struct process *p, const char *s
     bool settled = p->cluster->state == CLUSTER_ACTIVE;
     const char *why = p->said ? p->said : p->reason;
 
-    if (p->wanted != WANTED_RUN || p->seen == SEEN_RUNNING)
+    if (p->wanted != WANTED_RUN || health_is_available(p))
         return;
     if (p->seen == SEEN_FAILED || (why && *why) || settled)
         finding_add(
@@ -110,7 +110,7 @@ static void look_at_offline_replicas(struct doctor *d, const struct process *p, 
                     "the broker is down, so all its replicas are offline\n"
                     "The agent keeps trying to restart the broker. If the broker's log directory has failed, "
                     "check the node's disk.");
-    else if (offline && !p->problems && p->seen == SEEN_RUNNING) /* otherwise its agent reports them */
+    else if (offline && !p->problems && health_is_available(p)) /* otherwise its agent reports them */
         finding_add(d->findings, FINDING_ERROR, "replicas", subject,
                     "%lld %s offline\n"
                     "See the broker's log for the reason. Check the node's disk, then restart the broker.",

@@ -30,7 +30,7 @@ static bool is_fenced_while_running(const struct health *h, const struct health_
 {
     const struct cluster_view *own = health_member_view(h, m);
 
-    return m->process->seen == SEEN_RUNNING && own && h->view && !is_in_contact(h->view, m->process) &&
+    return health_is_available(m->process) && own && h->view && !is_in_contact(h->view, m->process) &&
            (own->quorum != VIEW_QUORUM_REACHED || !is_in_contact(own, m->process));
 }
 
@@ -40,7 +40,7 @@ static enum member_state find_state(const struct health *h, const struct health_
     bool is_at_rest = p->seen == SEEN_GONE || (p->seen == SEEN_STOPPED && p->wanted != WANTED_RUN);
 
     if (m->liveness == LIVENESS_CURRENT)
-        return p->seen == SEEN_RUNNING && !is_fenced_while_running(h, m) ? MEMBER_RUNNING : MEMBER_DOWN;
+        return health_is_available(p) && !is_fenced_while_running(h, m) ? MEMBER_RUNNING : MEMBER_DOWN;
     if (m->liveness == LIVENESS_REMOVED || is_at_rest ||
         (m->liveness == LIVENESS_AWAITED && p->seen == SEEN_NOTHING))
         return MEMBER_DOWN;
@@ -214,7 +214,7 @@ static void report_node(struct health *h, const struct health_member *first)
     }
     if (first->in_maintenance)
         health_add(h, HEALTH_BUSY, "NodeInMaintenance", node, "Node %s is in maintenance.", node);
-    else if (first->liveness == LIVENESS_AWAITED && is_needed)
+    else if (first->liveness == LIVENESS_AWAITED && is_needed && !h->trouble)
         health_add(h, HEALTH_WARNING, CAUSE_STATE_UNKNOWN, node,
                    "klammd is waiting for a report from the agent of node %s.%s", node, buf_text(&details));
     else if (first->liveness == LIVENESS_UNREACHABLE)
@@ -243,9 +243,14 @@ static void report_nodes(struct health *h)
         report_node(h, m);
     }
     json_decref(reported);
+    if (h->trouble && h->unknown[PROCESS_BROKER] + h->unknown[PROCESS_CONTROLLER])
+        health_add(h, HEALTH_WARNING, CAUSE_STATE_UNKNOWN, NULL,
+                   "klammd is not accepting reports, so it cannot tell whether the cluster is serving. %s",
+                   h->trouble);
 }
 
-/* If no process of a kind is known to work, an outage is assumed once the reports are overdue. */
+/* If no process of a kind is known to work, an outage is assumed once the reports are overdue, or if
+ * klammd cannot receive them. */
 static void report_processes(struct health *h, enum process_kind kind)
 {
     const char *noun = kind == PROCESS_BROKER ? "brokers" : "controllers";
@@ -256,7 +261,7 @@ static void report_processes(struct health *h, enum process_kind kind)
         const struct health_member *m = &h->members[i];
 
         may_work |= m->process->kind == kind && m->state != MEMBER_DOWN &&
-                    (m->state != MEMBER_UNKNOWN || m->liveness == LIVENESS_AWAITED);
+                    (m->state != MEMBER_UNKNOWN || (m->liveness == LIVENESS_AWAITED && !h->trouble));
     }
     if (h->running[kind] == h->all[kind] || (may_work && h->running[kind] + h->unknown[kind] == h->all[kind]))
         return;

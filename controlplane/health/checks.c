@@ -22,6 +22,14 @@ static void list_members(struct store *s, struct health *h)
     }
 }
 
+static bool is_report_awaited(const struct health *h)
+{
+    for (size_t i = 0; i < h->members_n; i++)
+        if (h->members[i].liveness == LIVENESS_AWAITED)
+            return true;
+    return false;
+}
+
 static void report_healthy(struct health *h)
 {
     const struct health_uploads *u = &h->uploads;
@@ -45,6 +53,8 @@ void health_of_cluster(struct store *s, const struct config *config, const struc
 {
     *ret = (struct health){ .cluster = c, .mono_ms = clock_mono_ms(), .wall_ms = clock_wall_ms() };
     list_members(s, ret);
+    if (is_report_awaited(ret)) /* store_trouble makes a system call */
+        ret->trouble = store_trouble(s);
     health_assess(ret);
     health_check_encryption(ret, s, config);
     if (*c->log_delivery_failure.text)

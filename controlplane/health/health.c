@@ -41,6 +41,15 @@ void health_add(struct health *h, enum health_severity severity, const char *cod
         h->severity = severity;
 }
 
+/* Agents of every release report such a broker as "starting", with this reason (agent/watch/sync.c). */
+bool health_is_available(const struct process *p)
+{
+    static const char waiting[] = "waiting to stop:";
+
+    return p->seen == SEEN_RUNNING ||
+           (p->seen == SEEN_STARTING && p->said && strncmp(p->said, waiting, sizeof(waiting) - 1) == 0);
+}
+
 double health_volume_percent(const struct process *p)
 {
     return p->total_bytes ? 100.0 * (double)p->used_bytes / (double)p->total_bytes : 0;

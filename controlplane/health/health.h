@@ -67,6 +67,7 @@ struct health {
     struct health_member *members; /* owned */
     size_t members_n;
     int64_t mono_ms, wall_ms;
+    const char *trouble; /* why klammd does not accept the reports that it awaits, or NULL */
 
     /* Output. */
     enum health_severity severity;
@@ -95,6 +96,9 @@ void health_add(struct health *h, enum health_severity severity, const char *cod
 const char *health_severity_name(enum health_severity severity);
 /* The severity of an item of `causes`. */
 enum health_severity health_cause_severity(const json_t *cause);
+/* Whether the agent's last report says that the process serves. Unlike SEEN_RUNNING, this includes a broker
+ * that waits for its turn in a restart. */
+bool health_is_available(const struct process *p);
 /* The percentage of a broker's volume that is in use. */
 double health_volume_percent(const struct process *p);
 /* The member's own view of the cluster, or NULL if it has no current one. */

@@ -17,6 +17,7 @@ struct world {
     enum liveness liveness[NODES];
     bool in_maintenance[NODES], is_old[NODES];
     int64_t now_ms;
+    const char *trouble;
     struct health health;
     struct health_history history;
     struct buf text;
@@ -68,6 +69,7 @@ static const struct health *assess_reported(struct world *w)
 
     health_done(h);
     *h = (struct health){ .cluster = &w->cluster, .mono_ms = w->now_ms, .wall_ms = w->now_ms,
+                          .trouble = w->trouble,
                           .members = mem_zero(sizeof(struct health_member) * 2 * NODES) };
     for (int i = 0; i < 2 * NODES; i++)
         h->members[h->members_n++] = (struct health_member){
@@ -221,6 +223,40 @@ static void without_reports_health_is_never_ok(void **state)
     assert_int_equal(assess(w)->severity, HEALTH_CRITICAL);
     assert_int_equal(w->health.unknown[PROCESS_BROKER], 3);
     assert_int_equal(w->health.quorum, QUORUM_UNKNOWN);
+    world_free(w);
+}
+
+static void a_klammd_that_accepts_no_reports_does_not_wait_for_them(void **state)
+{
+    struct world *w = world_new();
+
+    (void)state;
+    set_all(w, LIVENESS_AWAITED);
+    w->trouble = "etcd is down.";
+    assert_int_equal(assess(w)->severity, HEALTH_CRITICAL);
+    assert_string_equal(message_of(&w->health, "BrokersDown"),
+                        "0 of 3 brokers are known to be running and in sync.");
+    assert_string_equal(message_of(&w->health, CAUSE_NODE_UNREACHABLE), "");
+    world_free(w);
+}
+
+static void a_broker_that_waits_for_its_restart_is_available(void **state)
+{
+    char waiting[] = "waiting to stop: 3 partitions are not in sync, such as t-0";
+    char catching_up[] = "catching up: 3 partitions are not in sync, such as t-0";
+    struct world *w = world_new();
+
+    (void)state;
+    w->cluster.state = CLUSTER_REBOOTING;
+    w->brokers[C].seen = SEEN_STARTING;
+    w->brokers[C].said = waiting;
+    assert_int_equal(assess(w)->running[PROCESS_BROKER], 3);
+    set_c_out(w, true);
+    assert_int_equal(assess(w)->running[PROCESS_BROKER], 2);
+    assert_non_null(strstr(message_of(&w->health, CAUSE_BROKER_FENCED), "Broker 3"));
+    set_c_out(w, false);
+    w->brokers[C].said = catching_up;
+    assert_int_equal(assess(w)->running[PROCESS_BROKER], 2);
     world_free(w);
 }
 
@@ -462,6 +498,8 @@ TEST_MAIN(TEST(only_a_recent_report_makes_a_node_current),
           TEST(a_delay_of_klammd_extends_only_a_timeout_that_has_not_expired),
           TEST(a_lost_host_is_critical_and_its_figures_are_not_used),
           TEST(a_broker_that_serves_without_its_agent_is_a_warning), TEST(without_reports_health_is_never_ok),
+          TEST(a_klammd_that_accepts_no_reports_does_not_wait_for_them),
+          TEST(a_broker_that_waits_for_its_restart_is_available),
           TEST(the_view_of_an_isolated_broker_is_not_trusted),
           TEST(a_lost_quorum_is_critical_and_names_the_nodes),
           TEST(partitions_that_reject_writes_are_critical_and_named),
