@@ -5,9 +5,9 @@
 
 #include "common/clock.h"
 #include "controlplane/backup/contents.h"
+#include "controlplane/backup/current.h"
 #include "controlplane/backup/sealed.h"
-#include "controlplane/config/config.h"
-#include "controlplane/store/copy.h"
+#include "controlplane/config/owner.h"
 
 static err_t read_file(struct contents *c, const char *path, const char *name, struct why *reterr)
 {
@@ -71,11 +71,11 @@ static void put(struct sealed_writer *w, const char *name, const void *p, size_t
     sealed_put(w, p, n);
 }
 
-static err_t write_all(struct fs *fs, const char *file, struct str passphrase, const struct contents *c,
-                       const struct store_copy *s, struct why *reterr)
+static err_t write_all(struct fs *fs, const char *file, const char *writer, struct str passphrase,
+                       const struct contents *c, const struct store_copy *s, struct why *reterr)
 {
     OWNED(sealed_writer) w = NULL;
-    err_t e = sealed_create(fs, file, passphrase, clock_wall_ms(), SEALED_LOG_N, &w, reterr);
+    err_t e = sealed_create(fs, file, writer, passphrase, clock_wall_ms(), SEALED_LOG_N, &w, reterr);
 
     if (e)
         return e;
@@ -86,36 +86,69 @@ static err_t write_all(struct fs *fs, const char *file, struct str passphrase, c
 }
 
 static err_t collect(const struct config *config, const char *config_file, struct contents *c,
-                     struct store_copy *s, struct why *reterr)
+                     const struct store_copy *s, struct why *reterr)
 {
-    OWNED_MEM char *store = mem_printf("%s/" CONTENTS_STORE, config->data_dir);
-    err_t e = store_copy(store, s, reterr);
+    err_t e;
 
-    if (e)
-        return e;
     add_about(c, config_file, config->data_dir, s);
     add_secrets(c, config);
     e = read_file(c, config_file, CONTENTS_CONFIG, reterr);
     return e ? e : read_authority(c, config->data_dir, reterr);
 }
 
+/* Writes as klammd's user, which must be able to read the file. */
+static err_t record_backup(const char *data_dir, const char *file, struct why *reterr)
+{
+    OWNED_MEM char *path = mem_printf("%s/last-backup", data_dir);
+    OWNED_MEM char *line = mem_printf("%s\n", file);
+    err_t e = owner_act_as(data_dir, reterr);
+
+    if (!e) {
+        e = fs_replace(fs_posix(), path, slice_make(line, strlen(line)), 0600);
+        if (e)
+            (void)why(reterr, e, "%s: %s", path, fs_error_text(e));
+    }
+    owner_stop_acting();
+    return e;
+}
+
+/* Records the backup unless there is a doubt about it, and returns the text for the operator. */
+static char *conclude_backup(const char *file, const char *data_dir, const struct store_copy *s,
+                             const struct why *doubt)
+{
+    OWNED_BUF text = { 0 };
+    struct why reason;
+
+    buf_printf(&text, "%s: backed up %lld cluster%s and %lld node%s from %s (%lld KiB, verified)", file,
+               (long long)s->clusters, s->clusters == 1 ? "" : "s", (long long)s->nodes,
+               s->nodes == 1 ? "" : "s", data_dir, (long long)fs_size(file) / 1024);
+    if (*doubt->text)
+        buf_printf(&text, "\nwarning: the backup may be outdated: %s", doubt->text);
+    else if (record_backup(data_dir, file, &reason))
+        buf_printf(&text, "\nwarning: klammd will not report this backup as the newest: %s", reason.text);
+    return mem_strdup(buf_text(&text));
+}
+
 err_t backup_take(struct fs *fs, const char *file, const char *config_file, struct str passphrase,
-                  char **ret_said, struct why *reterr)
+                  bool is_forced, char **ret_said, struct why *reterr)
 {
     OWNED(config) config = NULL;
     struct contents c = { 0 };
     struct store_copy s = { 0 };
+    struct why doubt = { "" };
     err_t e = config_load(config_file, &config, reterr);
 
     if (!e)
+        e = current_copy_store(config, &s, &doubt, reterr);
+    if (!e && *doubt.text && !is_forced)
+        e = why(reterr, ERR_STALE, "%.300s. Nothing was written. To back up this copy anyway, add --force",
+                doubt.text);
+    if (!e)
         e = collect(config, config_file, &c, &s, reterr);
     if (!e)
-        e = write_all(fs, file, passphrase, &c, &s, reterr);
+        e = write_all(fs, file, config->etcd.name, passphrase, &c, &s, reterr);
     if (!e)
-        *ret_said = mem_printf("%s: backed up %lld cluster%s and %lld node%s from %s (%lld KiB, verified)",
-                               file, (long long)s.clusters, s.clusters == 1 ? "" : "s", (long long)s.nodes,
-                               s.nodes == 1 ? "" : "s", config->data_dir,
-                               (long long)fs_size(file) / 1024);
+        *ret_said = conclude_backup(file, config->data_dir, &s, &doubt);
     contents_done(&c);
     store_copy_done(&s);
     return e;

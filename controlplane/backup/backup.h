@@ -17,9 +17,11 @@
 int backup_command(int argc, char **argv);
 
 /* klammd may run. ERR_NOT_FOUND: it has no store or no authority; or as sealed_create and store_copy.
+ * ERR_STALE: the copy of a replicated klammd is not known to be current; `is_forced` backs it up anyway.
+ * A backup of a current copy replaces the file `last-backup` in data_dir, whose age klammd reports.
  * `ret_said` is a sentence for people, which the caller frees. */
 err_t backup_take(struct fs *fs, const char *file, const char *config_file, struct str passphrase,
-                  char **ret_said, struct why *reterr);
+                  bool is_forced, char **ret_said, struct why *reterr);
 
 struct restore_options {
     struct fs *fs;

@@ -81,7 +81,7 @@ static err_t take(struct fs *fs, const char *dir, struct why *reterr)
     OWNED_MEM char *config = mem_printf("%s/klammd.yaml", dir);
     OWNED_MEM char *said = NULL;
 
-    return backup_take(fs, file, config, phrase, &said, reterr);
+    return backup_take(fs, file, config, phrase, false, &said, reterr);
 }
 
 static err_t restore_to(struct fs *fs, const char *dir, const char *to, const char *data_dir,
@@ -108,7 +108,7 @@ static void reseal(const char *dir)
 
     assert_ok(sealed_open(file, &r, &reason));
     assert_ok(sealed_unlock(r, phrase, &reason));
-    assert_ok(sealed_create(fs_posix(), file, phrase, 1, SEALED_LOG_N_MIN, &w, &reason));
+    assert_ok(sealed_create(fs_posix(), file, NULL, phrase, 1, SEALED_LOG_N_MIN, &w, &reason));
     while (sealed_left(r)) {
         assert_ok(sealed_read(r, &byte, 1, &reason));
         sealed_put(w, &byte, 1);

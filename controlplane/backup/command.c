@@ -1,6 +1,8 @@
 #include "controlplane/backup/backup.h"
 
+#include <curl/curl.h>
 #include <getopt.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -11,10 +13,11 @@
 
 static int usage(FILE *to)
 {
-    fputs("usage: klammd backup FILE --config klammd.yaml [--passphrase-file FILE]\n"
+    fputs("usage: klammd backup FILE --config klammd.yaml [--passphrase-file FILE] [--force]\n"
           "       klammd restore FILE --config klammd.yaml [--listen ADDRESS[:PORT]] [--data-dir DIR]\n"
           "                      [--passphrase-file FILE]\n"
           "       klammd restore FILE --data-dir DIR [--passphrase-file FILE]\n"
+          "backup --force also backs up a replicated klammd whose copy is not known to be current.\n"
           "restore --undo-revocations also restores access that was revoked after the backup.\n",
           to);
     return to == stdout ? 0 : 2;
@@ -23,7 +26,7 @@ static int usage(FILE *to)
 struct arguments {
     struct restore_options o;
     const char *passphrase_file;
-    bool restores, helps;
+    bool restores, helps, is_forced;
 };
 
 static bool parse(int argc, char **argv, struct arguments *ret)
@@ -34,6 +37,7 @@ static bool parse(int argc, char **argv, struct arguments *ret)
         { "passphrase-file", required_argument, NULL, 'p' },
         { "undo-revocations", no_argument, NULL, 'u' },
         { "listen", required_argument, NULL, 'l' },
+        { "force", no_argument, NULL, 'f' },
         { "help", no_argument, NULL, 'h' },
         { 0 },
     };
@@ -49,6 +53,8 @@ static bool parse(int argc, char **argv, struct arguments *ret)
             ret->o.undo_revocations = true;
         else if (c == 'l' && ret->restores)
             ret->o.listen = optarg;
+        else if (c == 'f' && !ret->restores)
+            ret->is_forced = true;
         else if (c == 'p')
             ret->passphrase_file = optarg;
         else if (c == 'h')
@@ -77,9 +83,13 @@ static err_t backup(const struct arguments *a, struct buf *passphrase, char **re
 {
     err_t e = passphrase_get(a->passphrase_file, true, passphrase, reterr);
 
-    return e ? e
-             : backup_take(fs_posix(), a->o.file, a->o.config_file, str_of(buf_text(passphrase)), ret_said,
-                           reterr);
+    if (e)
+        return e;
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (curl_global_init(CURL_GLOBAL_DEFAULT))
+        return why(reterr, ERR_NOMEM, "cannot initialize libcurl");
+    return backup_take(fs_posix(), a->o.file, a->o.config_file, str_of(buf_text(passphrase)), a->is_forced,
+                       ret_said, reterr);
 }
 
 int backup_command(int argc, char **argv)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/utf8.h"
 #include "common/yaml.h"
 #include "controlplane/backup/contents.h"
@@ -359,6 +360,42 @@ static void say_age(struct buf *b, int64_t made_ms)
         buf_printf(b, " (%lld h %lld min ago)", (long long)minutes / 60, (long long)minutes % 60);
 }
 
+static void put_option(struct buf *b, const char *option, const char *value)
+{
+    if (!value)
+        return;
+    buf_printf(b, " --%s '", option);
+    for (; *value; value++)
+        if (*value == '\'')
+            buf_put_text(b, "'\\''");
+        else
+            buf_put_u8(b, (uint8_t)*value);
+    buf_put_text(b, "'");
+}
+
+/* The name and address in a backup are those of another machine, whose klammd may still exist. */
+static void put_convert_command(const struct restore *r, struct buf *b)
+{
+    const json_t *section = json_object_get(r->yaml, "etcd");
+    OWNED_BUF endpoints = { 0 };
+    struct etcd_config c;
+
+    (void)etcd_config_read(&c, section, r->o->config_file, &(struct why){ "" });
+    for (unsigned i = 0; i < c.endpoints_n; i++)
+        buf_printf(&endpoints, "%s%s", i ? "," : "", c.endpoints[i]);
+    buf_put_text(b, "klammd etcd convert --replace");
+    put_option(b, "config", r->o->config_file);
+    put_option(b, "endpoints", c.endpoints_n ? buf_text(&endpoints) : "URL,...");
+    put_option(b, "ca-file", c.ca_file);
+    put_option(b, "cert-file", c.cert_file);
+    put_option(b, "key-file", c.key_file);
+    put_option(b, "prefix", json_get_text(section, "prefix"));
+    put_option(b, "lease", json_get_text(section, "lease"));
+    put_option(b, "name", r->has_config ? c.name : NULL);
+    put_option(b, "address", r->has_config && !r->o->listen ? c.address : NULL);
+    etcd_config_done(&c);
+}
+
 static char *say(const struct restore *r)
 {
     const struct contents_file *f = contents_find(&r->contents, CONTENTS_ABOUT);
@@ -377,9 +414,13 @@ static char *say(const struct restore *r)
     if (config)
         buf_printf(&b, "  configuration: %s%s\n", config,
                    r->has_config ? " (the existing file was kept)" : "");
-    if (config && json_object_get(r->yaml, "etcd"))
-        buf_put_text(
-            &b, "  removed the etcd section: this klammd runs alone until `klammd etcd convert --replace`\n");
+    if (config && json_object_get(r->yaml, "etcd")) {
+        buf_put_text(&b, "  removed the etcd section, so this klammd runs alone. To replicate it again,\n"
+                         "  stop the other klammds, put back any files that this command names, and run it:\n"
+                         "    ");
+        put_convert_command(r, &b);
+        buf_put_text(&b, "\n");
+    }
     if (r->has_new_env)
         buf_put_text(&b, "  administrator's credentials: admin.env, beside the configuration\n");
     if (r->kept_n)

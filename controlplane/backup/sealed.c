@@ -266,21 +266,30 @@ static err_t check_target(const char *path, struct why *reterr)
     return ERR_OK;
 }
 
+/* Another writer may have renamed the file before it released the lock. */
+static bool lock_draft(const struct sealed_writer *w)
+{
+    struct stat opened, named;
+
+    return !flock(w->fd, LOCK_EX | LOCK_NB) && !fstat(w->fd, &opened) && !stat(w->draft, &named) &&
+           opened.st_ino == named.st_ino;
+}
+
 static err_t open_draft(struct sealed_writer *w, struct why *reterr)
 {
     err_t e = fs_open(w->fs, w->draft, O_RDWR | O_CREAT, 0600, &w->fd);
 
     if (e)
         return why(reterr, e, "%s: %s", w->draft, err_text(e));
-    if (flock(w->fd, LOCK_EX | LOCK_NB) < 0)
+    if (!lock_draft(w))
         return why(reterr, ERR_BUSY, "%s: another backup is being written to this file", w->draft);
     w->made = true;
     e = fchmod(w->fd, 0600) < 0 ? ERR_IO : fs_truncate(w->fs, w->fd, 0);
     return e ? why(reterr, e, "%s: %s", w->draft, err_text(e)) : ERR_OK;
 }
 
-err_t sealed_create(struct fs *fs, const char *path, struct str passphrase, int64_t made_ms, uint8_t log_n,
-                    struct sealed_writer **ret, struct why *reterr)
+err_t sealed_create(struct fs *fs, const char *path, const char *writer, struct str passphrase,
+                    int64_t made_ms, uint8_t log_n, struct sealed_writer **ret, struct why *reterr)
 {
     OWNED(sealed_writer) w = mem_new(struct sealed_writer);
     err_t e = check_target(path, reterr);
@@ -288,7 +297,7 @@ err_t sealed_create(struct fs *fs, const char *path, struct str passphrase, int6
     w->fs = fs;
     w->fd = -1;
     w->path = mem_strdup(path);
-    w->draft = mem_printf("%s.draft", path);
+    w->draft = writer ? mem_printf("%s.%s.draft", path, writer) : mem_printf("%s.draft", path);
     w->header = (struct sealed_header){ .version = SEALED_VERSION, .log_n = log_n, .made_ms = made_ms };
     rng_system(w->header.salt, sizeof(w->header.salt));
     w->at = SEALED_HEADER_BYTES;

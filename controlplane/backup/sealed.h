@@ -51,9 +51,10 @@ err_t sealed_parse(struct slice begin, int64_t file_bytes, struct sealed_header 
 struct sealed_writer;
 
 /* Writes beside `path`, which is what it was until sealed_finish. ERR_EXISTS: `path` is there and no
- * backup; ERR_BUSY: another one writes it. `fs` is kept. `log_n`: SEALED_LOG_N, or less in a test. */
-err_t sealed_create(struct fs *fs, const char *path, struct str passphrase, int64_t made_ms, uint8_t log_n,
-                    struct sealed_writer **ret, struct why *reterr);
+ * backup; ERR_BUSY: another one writes it. `fs` is kept. `log_n`: SEALED_LOG_N, or less in a test.
+ * `writer` (may be NULL) is part of the temporary name, because locks may not work between machines. */
+err_t sealed_create(struct fs *fs, const char *path, const char *writer, struct str passphrase,
+                    int64_t made_ms, uint8_t log_n, struct sealed_writer **ret, struct why *reterr);
 /* The first failure stays, and sealed_finish tells it. */
 void sealed_put(struct sealed_writer *w, const void *p, size_t n);
 /* All is on disk, has been read back from it, and is under `path`, when this is ERR_OK. */

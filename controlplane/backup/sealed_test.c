@@ -22,7 +22,7 @@ static err_t write_sealed(struct fs *fs, const char *path, size_t n, struct why 
 {
     OWNED_MEM uint8_t *p = pattern(n);
     OWNED(sealed_writer) w = NULL;
-    err_t e = sealed_create(fs, path, phrase, 1234567890123, SEALED_LOG_N_MIN, &w, reterr);
+    err_t e = sealed_create(fs, path, NULL, phrase, 1234567890123, SEALED_LOG_N_MIN, &w, reterr);
 
     if (e)
         return e;
