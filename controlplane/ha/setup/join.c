@@ -17,6 +17,7 @@
 #include "controlplane/config/owner.h"
 #include "controlplane/ha/election.h"
 #include "controlplane/ha/identity.h"
+#include "controlplane/ha/setup/join_backup.h"
 #include "controlplane/ha/setup/setup.h"
 #include "controlplane/store/migrate.h"
 
@@ -78,6 +79,19 @@ static err_t pack_named_files(json_t *to, json_t *mapping, const char *config_pa
     return ERR_OK;
 }
 
+static void pack_schedule(json_t *to, const char *config_path)
+{
+    OWNED_SCHEDULE s = { 0 };
+    struct why reason;
+
+    if (schedule_read(config_path, &s, &reason))
+        (void)fprintf(stderr, "warning: the token does not set up the hourly backup: %s\n", reason.text);
+    else if (s.passphrase.n)
+        json_object_set_new(to, "backup",
+                            json_pack("{s:o, s:o}", "passphrase", encode_bytes(buf_slice(&s.passphrase)),
+                                      "setting", encode_bytes(buf_slice(&s.setting))));
+}
+
 static err_t pack_parcel(const struct setup *s, const char *config_path, json_t *to, struct why *reterr)
 {
     json_auto_t *shared = json_loads(s->config->shared_settings, 0, NULL);
@@ -86,6 +100,7 @@ static err_t pack_parcel(const struct setup *s, const char *config_path, json_t 
     const char *key;
 
     json_object_set_new(to, "files", files);
+    pack_schedule(to, config_path);
     for (size_t i = 0; !e && i < ARRAY_LEN(authority_files); i++) {
         OWNED_MEM char *path = mem_printf("%s/%s", s->config->data_dir, authority_files[i]);
 
@@ -335,11 +350,43 @@ static err_t install_member(struct join *j, struct why *reterr)
     return e ? e : config_adopt_draft(path, reterr);
 }
 
+/* ERR_NOT_FOUND: starting it is left to the operator. */
+static err_t start_unit(const struct setup_options *o, const char *unit, struct why *reterr)
+{
+    bool is_service = strcmp(o->config_path, SETUP_CONFIG) == 0 && !o->no_start;
+
+    return is_service ? service_start(unit, reterr) : ERR_NOT_FOUND;
+}
+
+/* A failure is only a warning, because the klammd has joined. */
+static void schedule_backups(const struct join *j)
+{
+    const json_t *packed = json_object_get(j->parcel, "backup");
+    OWNED_SCHEDULE s = { 0 };
+    struct why reason;
+    err_t e;
+
+    if (!decode_bytes(json_object_get(packed, "passphrase"), &s.passphrase) ||
+        !decode_bytes(json_object_get(packed, "setting"), &s.setting))
+        return;
+    e = schedule_write(j->options->config_path, &s, &reason);
+    if (!e)
+        e = start_unit(j->options, "klammd-backup.timer", &reason);
+    if (e && e != ERR_NOT_FOUND) {
+        (void)fprintf(stderr, "warning: the hourly backup is not set up: %s\n", reason.text);
+        return;
+    }
+    printf(e ? "to start the hourly backup, run: systemctl enable --now klammd-backup.timer\n"
+             : "klammd-backup.timer takes a backup every hour\n");
+    if (s.setting.n)
+        printf("the token's machine has %s; if that is a mounted directory, mount it here too\n",
+               buf_text(&s.setting));
+}
+
 static err_t start_member(const struct join *j, struct why *reterr)
 {
     const struct setup_options *o = j->options;
-    bool is_service = strcmp(o->config_path, SETUP_CONFIG) == 0 && !o->no_start;
-    err_t e = is_service ? service_start("klammd.service", reterr) : ERR_NOT_FOUND;
+    err_t e = start_unit(o, "klammd.service", reterr);
 
     printf("wrote %s for klammd %s\n", o->config_path, j->config->etcd.name);
     if (e == ERR_NOT_FOUND)
@@ -356,8 +403,10 @@ err_t setup_join(const struct setup_options *o, struct why *reterr)
 
     for (size_t i = 0; e && i < json_array_size(j.made); i++)
         (void)unlink(json_string_value(json_array_get(j.made, i)));
-    if (!e)
+    if (!e) {
         e = start_member(&j, reterr);
+        schedule_backups(&j);
+    }
     json_decref(j.section);
     json_decref(j.parcel);
     json_decref(j.made);
