@@ -1,7 +1,9 @@
 #include "controlplane/doctor.h"
 
+#include <curl/curl.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -12,8 +14,10 @@
 #include "api/doctor/port.h"
 #include "api/doctor/program.h"
 #include "api/rest/client.h"
+#include "common/clock.h"
 #include "common/fs.h"
 #include "controlplane/config/config.h"
+#include "controlplane/ha/control.h"
 
 #define SERVICE_CONFIG "/etc/klamm/klammd.yaml"
 
@@ -77,8 +81,22 @@ static void look_at_answer(const struct config *c, json_t *findings)
         finding_add(
             findings, FINDING_ERROR, "klammd", subject,
             "klammd is running but not responding: %s\n"
-            "Restart it with `systemctl restart klammd`. Clusters keep serving clients during the restart.",
+            "Restart it with `systemctl restart klammd`. The restart does not affect brokers.",
             refusal.why.text);
+}
+
+/* klammd responds to /health without etcd too. */
+static void check_etcd(const struct config *c, json_t *findings)
+{
+    OWNED(etcd) etcd = c->etcd.endpoints_n ? etcd_new(&c->etcd) : NULL;
+    struct control control;
+    struct why reason;
+
+    if (etcd && control_read(etcd, clock_mono_ms() + ANSWER_MS, &control, &reason))
+        finding_add(findings, FINDING_ERROR, "etcd", subject,
+                    "klammd cannot read from etcd: %s\n"
+                    "Run `klammd etcd status`, and `journalctl -u etcd` on etcd's machines.",
+                    reason.text);
 }
 
 static void say_stopped(json_t *findings)
@@ -86,8 +104,8 @@ static void say_stopped(json_t *findings)
     OWNED_MEM char *words = program_last_words("klammd.service");
 
     finding_add(findings, FINDING_ERROR, "klammd", subject,
-                "klammd is not running, so clusters cannot be changed and failed nodes are not replaced "
-                "(clusters keep serving clients)%s\n"
+                "klammd is not running, so it cannot change clusters, replace failed nodes or unlock "
+                "encrypted volumes%s\n"
                 "Start it with `systemctl start klammd`. For its log, run `journalctl -u klammd`.",
                 words);
 }
@@ -107,6 +125,7 @@ static void look(const char *path, json_t *findings)
     }
     if (runs(c, findings)) {
         look_at_answer(c, findings);
+        check_etcd(c, findings);
     } else {
         say_stopped(findings);
         look_at_ports(c, findings);
@@ -124,6 +143,8 @@ int doctor_command(int argc, char **argv)
 
     if (argc != 1 && (argc != 3 || strcmp(argv[1], "--config") != 0))
         return 2;
+    (void)signal(SIGPIPE, SIG_IGN);
+    (void)curl_global_init(CURL_GLOBAL_DEFAULT);
     if (there)
         look(path, findings);
     o = json_pack("{s:s?, s:o}", "config", there ? path : NULL, "findings", findings);

@@ -3,11 +3,13 @@
 #include "agent/report/servers.h"
 #include "api/doctor/finding.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/mem.h"
 
-enum { ANSWER_S = 2, CLOCK_MS = 1000 };
+enum { ANSWER_S = 2, CLOCK_MS = 1000, STATUS_UNAVAILABLE = 503 };
 
-/* What the klammd at `url` tells whoever asks: its authority and its clock. */
+/* What the klammd at `url` tells whoever asks: its authority and its clock. ERR_AGAIN: it is running,
+ * but has no leader. */
 static err_t ask_at(const struct look *l, const char *url, bool unverified, json_t **ret,
                     struct why *reterr)
 {
@@ -20,6 +22,8 @@ static err_t ask_at(const struct look *l, const char *url, bool unverified, json
     long status;
     err_t e = http_post(c, &call, nothing, &status, ret, reterr);
 
+    if (!e && status == STATUS_UNAVAILABLE && json_get_text(*ret, "message"))
+        e = why(reterr, ERR_AGAIN, "%s", json_get_text(*ret, "message"));
     if (!e && !json_is_integer(json_object_get(*ret, "time_ms")))
         e = why(reterr, ERR_MALFORMED, "%s: the server at this address is not klammd (HTTP %ld)", url,
                 status);
@@ -32,7 +36,8 @@ static err_t ask_at(const struct look *l, const char *url, bool unverified, json
     return e;
 }
 
-/* The first that answers of all where klammd may be; else what the last one's silence is. */
+/* The first that answers of all where klammd may be; else the refusal of one that is running, or what
+ * the last one's silence is. */
 static err_t ask(const struct look *l, bool unverified, json_t **ret, struct why *reterr)
 {
     OWNED_MEM char *identity = mem_printf("%s/identity", l->of.data_dir);
@@ -41,8 +46,12 @@ static err_t ask(const struct look *l, bool unverified, json_t **ret, struct why
     char *url;
 
     for (unsigned i = 0; all && (url = servers_nth(all, i, "/agent/v1/authority")); i++) {
-        e = ask_at(l, url, unverified, ret, reterr);
+        struct why reason = { "" };
+        err_t result = ask_at(l, url, unverified, ret, &reason);
+
         mem_free(url);
+        if (!result || e != ERR_AGAIN)
+            e = why(reterr, result, "%s", reason.text);
         if (!e)
             break;
     }
@@ -70,24 +79,26 @@ void look_at_klammd(struct look *l)
     struct why reason = { "" }, ignored;
     json_t *answer = NULL;
     err_t e = *l->of.server ? ask(l, false, &answer, &reason) : ERR_INVALID;
+    err_t unverified = e == ERR_UNREACHABLE ? ask(l, true, &answer, &ignored) : ERR_UNREACHABLE;
 
-    if (e == ERR_UNREACHABLE && !ask(l, true, &answer, &ignored)) {
+    if (!unverified || unverified == ERR_AGAIN)
         finding_add(l->findings, FINDING_ERROR, "certificate", l->subject,
                     "klammd's TLS certificate could not be verified: %s\n"
                     "If the host name or address does not match, add it to `names` in klammd.yaml. If "
                     "klammd's certificate authority has changed, join the node again with a token from "
                     "`klamm node token`.",
                     reason.text);
-        e = ERR_OK;
-    }
-    if (!e)
-        look_at_clock(l, json_integer_value(json_object_get(answer, "time_ms")), asked_ms,
-                      clock_wall_ms());
-    else if (*l->of.server)
+    else if (e == ERR_AGAIN)
+        finding_add(l->findings, FINDING_ERROR, "klammd", l->subject,
+                    "klammd is running, but cannot serve the node's agent: %s\n"
+                    "On a klammd's machine, run `klamm control status` and `klammd etcd status`.",
+                    reason.text);
+    else if (e && *l->of.server)
         finding_add(l->findings, FINDING_ERROR, "klammd", l->subject,
                     "the node's agent cannot reach klammd: %s\n"
-                    "On the klammd host, run `systemctl start klammd`, or `klamm doctor --host` for details. "
-                    "Brokers keep serving clients in the meantime.",
+                    "On the klammd host, run `systemctl start klammd`, or `klamm doctor --host` for details.",
                     reason.text);
+    if (answer)
+        look_at_clock(l, json_get_int(answer, "time_ms"), asked_ms, clock_wall_ms());
     json_decref(answer);
 }

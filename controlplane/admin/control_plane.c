@@ -6,6 +6,9 @@
 /* Three quarters of etcd's default quota, which the gateway does not report. */
 #define DATABASE_BYTES_HIGH (INT64_C(1536) << 20)
 
+/* Leaves room for a daily schedule. The alert KlammBackupOld has the same limit. */
+enum { BACKUP_AGE_S_MAX = 26 * 3600 };
+
 void rest_klamm_describe_control_plane(struct call *c)
 {
     c->answer = member_describe(c->member, c->config);
@@ -58,9 +61,13 @@ static void put_each(struct metrics *m, const json_t *list, const char *label, c
 void control_plane_put_metrics(const json_t *status, struct metrics *m)
 {
     const json_t *members = json_object_get(status, "members"), *etcd = json_object_get(status, "etcd"),
-                 *member;
+                 *backup_age = json_object_get(status, "backupAgeSeconds"), *member;
     size_t i;
 
+    metrics_family(m, "klamm_control_plane_backup_age_seconds", "gauge",
+                   "Age of the newest backup that any klammd has taken. Absent if there is none.");
+    if (backup_age)
+        metrics_sample(m, NULL, 0, json_number_value(backup_age));
     if (!members)
         return;
     metrics_family(m, "klamm_control_plane_has_leader", "gauge",
@@ -84,11 +91,16 @@ void control_plane_put_metrics(const json_t *status, struct metrics *m)
     put_each(m, json_object_get(etcd, "endpoints"), "endpoint", "url", "databaseBytes");
 }
 
-static void check_member(const json_t *member, const json_t *leader, json_t *findings)
+/* A klammd is also DOWN if etcd cannot grant it a lease. */
+static void check_member(const json_t *member, const json_t *leader, bool is_etcd_working, json_t *findings)
 {
     OWNED_MEM char *subject = mem_printf("klammd %s", json_get_text_or_empty(member, "name"));
 
-    if (has_state(member, "DOWN"))
+    if (has_state(member, "DOWN") && !is_etcd_working)
+        finding_add(findings, FINDING_UNKNOWN, "control-plane", subject,
+                    "the state of this klammd is unknown, because it is not registered in etcd\n"
+                    "Fix the other problems of etcd and the control plane first.");
+    else if (has_state(member, "DOWN"))
         finding_add(
             findings, FINDING_WARNING, "control-plane", subject,
             "the klammd at %s is not running, or cannot reach etcd\n"
@@ -105,30 +117,41 @@ static void check_member(const json_t *member, const json_t *leader, json_t *fin
                     json_get_text_or_empty(member, "version"), json_get_text_or_empty(leader, "version"));
 }
 
-static void check_endpoint(const json_t *endpoint, json_t *findings)
+static bool is_full(const json_t *endpoint)
+{
+    return strstr(json_get_text_or_empty(endpoint, "problem"), "NOSPACE");
+}
+
+static void check_endpoint(const json_t *endpoint, bool is_etcd_working, json_t *findings)
 {
     OWNED_MEM char *subject = mem_printf("etcd %s", json_get_text_or_empty(endpoint, "url"));
     int64_t bytes = json_integer_value(json_object_get(endpoint, "databaseBytes"));
     const char *problem = json_get_text_or_empty(endpoint, "problem");
 
-    if (strstr(problem, "NOSPACE"))
+    if (is_full(endpoint))
         finding_add(findings, FINDING_ERROR, "etcd", subject,
-                    "etcd has reached its size quota, and refuses all changes\n"
-                    "Compact and defragment etcd, then run `etcdctl alarm disarm`.");
+                    "etcd has reached its size quota, and refuses all changes: %s\n"
+                    "On a klammd's machine, run `klammd etcd defragment`.",
+                    problem);
     else if (!json_is_true(json_object_get(endpoint, "healthy")))
         finding_add(findings, FINDING_WARNING, "etcd", subject,
-                    "this member of etcd is not healthy: %s\nOn its machine, run `journalctl -u etcd`.",
-                    *problem ? problem : "it has no leader");
+                    "this member of etcd is not healthy: %s\n"
+                    "Run `klammd etcd status`, and `journalctl -u etcd` on the member's machine.%s",
+                    *problem ? problem : "it has no leader",
+                    is_etcd_working ? " If that machine is gone, run `klammd etcd replace-member`." : "");
     else if (bytes >= DATABASE_BYTES_HIGH)
         finding_add(findings, FINDING_WARNING, "etcd", subject,
                     "etcd's database has %lld MiB; its default quota is 2,048 MiB\n"
-                    "Check that automatic compaction is on, and run `etcdctl defrag`.",
+                    "Check that automatic compaction is on. Save etcd's data with `klammd etcd snapshot "
+                    "FILE`, then run `klammd etcd defragment`.",
                     (long long)(bytes >> 20));
 }
 
 void control_plane_add_findings(const json_t *status, json_t *findings)
 {
     const json_t *members = json_object_get(status, "members"), *leader = NULL, *item;
+    const json_t *endpoints = json_object_get(json_object_get(status, "etcd"), "endpoints");
+    bool is_etcd_working = json_object_get(status, "leader") && !json_object_get(status, "reason");
     size_t i;
 
     if (!members)
@@ -136,17 +159,53 @@ void control_plane_add_findings(const json_t *status, json_t *findings)
     json_array_foreach (members, i, item)
         if (has_state(item, "LEADER"))
             leader = item;
+    json_array_foreach (endpoints, i, item)
+        is_etcd_working &= !is_full(item);
     if (json_object_get(status, "reason"))
         finding_add(findings, FINDING_ERROR, "control-plane", "klammd",
-                    "nothing can be changed or healed. %s\nClusters keep serving clients. See `klamm control "
-                    "status`.",
+                    "nothing can be changed or healed. %s\n"
+                    "Run `klamm control status`, and `klammd etcd status` on a klammd's machine.",
                     json_get_text_or_empty(status, "reason"));
     else if (json_array_size(members) == 1)
         finding_add(
             findings, FINDING_WARNING, "control-plane", "klammd",
             "there is no standby\nRun `klammd etcd token` here, and `klammd etcd join` on another machine.");
     json_array_foreach (members, i, item)
-        check_member(item, leader, findings);
-    json_array_foreach (json_object_get(json_object_get(status, "etcd"), "endpoints"), i, item)
-        check_endpoint(item, findings);
+        check_member(item, leader, is_etcd_working, findings);
+    json_array_foreach (endpoints, i, item)
+        check_endpoint(item, is_etcd_working, findings);
+}
+
+/* `of` is the status or one of its members. Returns whether it has a recent backup. */
+static bool check_backup_age(const json_t *of, const char *subject, json_t *notices)
+{
+    int64_t age_s = json_get_int_or(of, "backupAgeSeconds", -1);
+    OWNED_MEM char *span = age_s > BACKUP_AGE_S_MAX ? finding_span(age_s * 1000) : NULL;
+
+    if (span)
+        finding_add(notices, FINDING_WARNING, "backup", subject,
+                    "the newest backup is %s old\n"
+                    "On klammd's machine, run `systemctl status klammd-backup.timer klammd-backup`.",
+                    span);
+    else if (age_s < 0)
+        finding_add(notices, FINDING_WARNING, "backup", subject,
+                    "no backup is on record\n"
+                    "Turn on the hourly backup, as docs/guides/backup.md describes.");
+    return age_s >= 0 && !span;
+}
+
+void control_plane_check_backups(const json_t *status, json_t *notices)
+{
+    const json_t *member;
+    size_t i;
+
+    /* Without etcd, the backups of the other klammds are unknown. */
+    if (json_object_get(status, "reason") || !check_backup_age(status, "klammd", notices))
+        return;
+    json_array_foreach (json_object_get(status, "members"), i, member) {
+        OWNED_MEM char *subject = mem_printf("klammd %s", json_get_text_or_empty(member, "name"));
+
+        if (has_state(member, "LEADER") || has_state(member, "STANDBY"))
+            (void)check_backup_age(member, subject, notices);
+    }
 }

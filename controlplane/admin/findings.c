@@ -41,7 +41,7 @@ static void look_at_klammd(struct doctor *d)
     if (program_is_replaced(getpid()))
         finding_add(d->findings, FINDING_WARNING, "version", "klammd",
                     "klammd is still running a program that has been replaced\n"
-                    "Run `systemctl restart klammd`. Clusters stay available during the restart.");
+                    "Run `systemctl restart klammd`. The restart does not affect brokers.");
 }
 
 static void finish(struct call *c, const json_t *told)
@@ -52,6 +52,7 @@ static void finish(struct call *c, const json_t *told)
 
     look_at_klammd(&d);
     control_plane_add_findings(control_plane, d.findings);
+    control_plane_check_backups(control_plane, notices);
     findings_take(d.findings, c->given);
     doctor_certificates(&d, c->fleet);
     doctor_nodes(&d);
@@ -73,6 +74,9 @@ static void finish(struct call *c, const json_t *told)
     json_object_set_new(c->answer, "notices", notices);
     json_object_set_new(json_object_get(c->answer, "lookedAt"), "versions",
                         doctor_versions(&d, control_plane));
+    if (json_object_get(control_plane, "backupAgeSeconds"))
+        json_object_set(json_object_get(c->answer, "lookedAt"), "backupAgeSeconds",
+                        json_object_get(control_plane, "backupAgeSeconds"));
     doctor_isolation(&d, json_object_get(c->answer, "notices"));
     json_decref(d.findings);
 }

@@ -8,7 +8,10 @@
 #include "controlplane/fleet/strays.h"
 #include "controlplane/store/node_state.h"
 
-enum { CLOCK_MS = 1000 };
+enum {
+    CLOCK_MS = 1000,
+    RECONNECT_MS = 60000, /* for agents to find a klammd that has just started or become the leader */
+};
 
 static unsigned processes_on(struct store *s, const struct node *n)
 {
@@ -62,13 +65,27 @@ static void say_away(struct doctor *d, const struct node *n, const char *subject
                                       : mem_strdup("no brokers or controllers are");
     OWNED_BUF recovery = { 0 };
 
-    explain_recovery(d->store, n, &recovery);
+    if (n->heard || d->mono_ms - since_ms >= RECONNECT_MS) {
+        buf_printf(&recovery,
+                   " If the machine is permanently lost, run `klamm node remove %s --data-is-lost`.",
+                   n->name);
+        explain_recovery(d->store, n, &recovery);
+    }
     finding_add(
         d->findings, placed ? FINDING_ERROR : FINDING_WARNING, "agent", subject,
         "the node's agent has been disconnected for %s%s; %s assigned to this node\n"
         "On that machine, run `systemctl start klamm-agent`. If the agent does not start, run `klamm doctor "
-        "--host` there. If the machine is permanently lost, run `klamm node remove %s --data-is-lost`.%s",
-        span, n->heard ? "" : " (since klammd started)", what, n->name, buf_text(&recovery));
+        "--host` there.%s",
+        span, n->heard ? "" : " (since klammd started)", what, buf_text(&recovery));
+}
+
+/* The silence of an agent says nothing about its node while klammd refuses it. */
+static void report_unheard_node(struct doctor *d, const char *subject, const char *trouble)
+{
+    finding_add(d->findings, FINDING_UNKNOWN, "agent", subject,
+                "the state of the node and its brokers is unknown, because klammd is not accepting reports. "
+                "%s\nFix that first. Until then, `klamm doctor --host` on a node checks its brokers.",
+                trouble);
 }
 
 static void look_at_clock(struct doctor *d, const json_t *answer, const char *subject)
@@ -160,6 +177,8 @@ static void look_at_zones(struct doctor *d)
 
 void doctor_nodes(struct doctor *d)
 {
+    const char *trouble = store_trouble(d->store);
+
     look_at_zones(d);
     list_each (node, store_nodes(d->store)) {
         const struct node *n = list_item(node, struct node, node);
@@ -169,6 +188,8 @@ void doctor_nodes(struct doctor *d)
             continue;
         if (has_answered(d, n) || liveness_is_connected(n, d->mono_ms))
             look_at_answer(d, n, subject);
+        else if (trouble)
+            report_unheard_node(d, subject, trouble);
         else if (!node_state_in_maintenance(d->store, n->name))
             say_away(d, n, subject);
         look_at_strays(d, n, subject);

@@ -74,11 +74,12 @@ def a_klamm_that_is_well_takes_one_line_and_a_dead_part_is_named() -> None:
     with Patient() as p:
         p.cluster()
         done = p.klamm("doctor")
-        notice, unencrypted, versions, summary = done.stdout.splitlines()
+        notice, backup, unencrypted, versions, summary = done.stdout.splitlines()
         version = p.klamm("--version").stdout.split()[1]
         assert versions.startswith(f"version  {version}: 1 klammd, 3 agents, "), done
         assert "3 brokers" in versions and "3 controllers" in versions, done
         assert notice.startswith("notice   cluster orders: the cluster accepts unauthenticated"), done
+        assert backup.startswith("notice   klammd: no backup is on record"), done
         assert unencrypted.startswith("notice   cluster orders: 6 of 6 volumes are not encrypted"), done
         assert summary == "no problems found: checked klammd, 3 nodes, 1 cluster", done
         p.kill("agent-a")

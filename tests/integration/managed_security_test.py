@@ -137,13 +137,14 @@ def the_cli_says_when_a_cluster_is_open():
         created = parts.klamm("cluster", "create", "orders")
         assert "cluster orders accepts unauthenticated connections from any client" in created.stderr, created
         assert "OPEN: accepts unauthenticated connections" in parts.klamm("cluster", "describe", "orders").stdout
-        notice, unencrypted, _, summary = parts.klamm("doctor").stdout.splitlines()
+        notice, _, unencrypted, _, summary = parts.klamm("doctor").stdout.splitlines()
         assert unencrypted.startswith("notice   cluster orders: 6 of 6 volumes are not encrypted"), unencrypted
         assert notice.startswith("notice   cluster orders: the cluster accepts unauthenticated connections"), notice
         assert summary.startswith("no problems found"), summary
         parts.klamm(*notice.split("`")[1].split()[1:])  # the command that the notice suggests
         assert "requires authentication and TLS" in parts.klamm("cluster", "describe", "orders").stdout
-        assert [n["check"] for n in json.loads(parts.klamm("doctor", "-o", "json").stdout)["notices"]] == ["encryption"]
+        notices = json.loads(parts.klamm("doctor", "-o", "json").stdout)["notices"]
+        assert [n["check"] for n in notices] == ["backup", "encryption"]
 
 
 if __name__ == "__main__":

@@ -79,6 +79,14 @@ static void print_versions(const json_t *components)
         printf("%-7s  %s: %s\n", "version", version, json_string_value(line));
 }
 
+static void print_backup_age(int64_t age_s)
+{
+    OWNED_MEM char *span = age_s < 0 ? NULL : finding_span(age_s * 1000);
+
+    if (span)
+        printf("%-7s  the newest backup of klammd is %s old\n", "backup", span);
+}
+
 static void print(const json_t *findings, const json_t *notices, const json_t *looked)
 {
     OWNED_BUF where = { 0 }, count = { 0 };
@@ -89,6 +97,7 @@ static void print(const json_t *findings, const json_t *notices, const json_t *l
     put_count(findings, &count);
     json_array_foreach((json_t *)(uintptr_t)findings, i, f) print_finding(cli_text(f, "severity"), f);
     json_array_foreach((json_t *)(uintptr_t)notices, i, f) print_finding("notice", f);
+    print_backup_age(json_get_int_or(looked, "backupAgeSeconds", -1));
     print_versions(json_object_get(looked, "versions"));
     printf("%s: checked %s\n", count.n ? buf_text(&count) : "no problems found", buf_text(&where));
 }
@@ -125,12 +134,17 @@ static void say_refused(json_t *findings, const struct rest_refusal *refusal)
         finding_add(findings, FINDING_ERROR, "klammd", "klammd",
                     "%s\n"
                     "On the klammd host, run `systemctl start klammd`. If it does not start, run `klamm "
-                    "doctor --host` there. Clusters keep serving clients while klammd is down.",
+                    "doctor --host` there. On a node, that command also checks the brokers.",
                     said);
     else if (refusal->status == 404)
         finding_add(findings, FINDING_UNKNOWN, "version", "klammd",
                     "this version of klammd is too old to support `klamm doctor`\n"
                     "Upgrade klammd. Until then, check `klamm node list` and `klamm cluster list`.");
+    else if (refusal->status >= 500)
+        finding_add(findings, FINDING_ERROR, "klammd", "klammd",
+                    "klammd is running, but cannot serve the request: %s\n"
+                    "On the klammd host, run `klamm doctor --host` and `journalctl -u klammd`.",
+                    said);
     else
         finding_add(findings, FINDING_ERROR, "credentials", "klammd",
                     "the server rejected the request: %s\n"
@@ -194,8 +208,8 @@ const struct cli_command cli_doctor_commands[] = {
       "clock, certificates, disks, resource limits and connections to other nodes. This takes a few seconds "
       "at most.\n"
       "With --host, or if klammd does not respond, the command checks only this machine.\n"
-      "The exit code is 0 if there are no findings and 1 otherwise. Notices, which name the clusters that "
-      "accept unauthenticated or unencrypted clients, do not change the exit code.",
+      "The exit code is 0 if there are no findings and 1 otherwise. Notices, for example about open "
+      "clusters or an old backup, do not change the exit code.",
       0, 0, options, CLI_TRIES, doctor },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };
