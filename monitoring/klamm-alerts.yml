@@ -38,7 +38,9 @@ groups:
           summary: "Prometheus cannot scrape {{ $labels.instance }} on node {{ $labels.node }}."
           runbook: runbook.md#klammexporterdown
       - alert: KlammNodeLost
-        expr: min by (node, zone) (klamm_node_connected{state!~"IN_MAINTENANCE|DRAINED"}) == 0
+        expr: >-
+          min by (node, zone) (klamm_node_connected{state!~"IN_MAINTENANCE|DRAINED"}
+          unless on (instance) klamm_control_plane_has_leader == 0) == 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -73,6 +75,13 @@ groups:
         annotations:
           summary: "A standby klammd or a member of etcd is unavailable."
           runbook: runbook.md#klammcontrolplanedegraded
+      - alert: KlammBackupOld
+        expr: count(up{job="klammd"} == 1 unless on (instance) klamm_control_plane_backup_age_seconds <= 26 * 3600)
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: "No backup of klammd was taken in the last 26 hours."
+          runbook: runbook.md#klammbackupold
 
   - name: klamm-storage
     rules:

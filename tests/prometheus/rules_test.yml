@@ -167,6 +167,39 @@ tests:
               summary: "A standby klammd or a member of etcd is unavailable."
               runbook: runbook.md#klammcontrolplanedegraded
 
+  - name: a node is not lost while no klammd leads
+    interval: 1m
+    input_series:
+      - {series: 'klamm_control_plane_has_leader{instance="k"}', values: '0x10 1x5'}
+      - {series: 'klamm_node_connected{instance="k",node="a-1",zone="a",state="ACTIVE"}', values: '0x16'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: KlammNodeLost}
+      - eval_time: 14m
+        alertname: KlammNodeLost
+        exp_alerts:
+          - exp_labels: {severity: warning, node: a-1, zone: a}
+            exp_annotations:
+              summary: "The agent of node a-1 is disconnected."
+              runbook: runbook.md#klammnodelost
+
+  - name: a missing backup and an old one alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="klammd",instance="k"}', values: '1x450'}
+      - {series: 'klamm_control_plane_backup_age_seconds{instance="k"}', values: '_x150 86400+60x300'}
+    alert_rule_test:
+      - {eval_time: 110m, alertname: KlammBackupOld}
+      - {eval_time: 160m, alertname: KlammBackupOld}
+      - {eval_time: 380m, alertname: KlammBackupOld}
+      - eval_time: 130m
+        alertname: KlammBackupOld
+        exp_alerts: &backup_old
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "No backup of klammd was taken in the last 26 hours."
+              runbook: runbook.md#klammbackupold
+      - {eval_time: 400m, alertname: KlammBackupOld, exp_alerts: *backup_old}
+
   - name: each kind of replicator problem has exactly one alert, and a move to another node has none
     interval: 1m
     input_series:
