@@ -1,6 +1,7 @@
 """Backups of replicated klammds, and what health and doctor say when etcd is down."""
 import fcntl
 import json
+import os
 import re
 import shlex
 import shutil
@@ -76,6 +77,22 @@ def a_standby_is_backed_up_while_commits_arrive_and_another_member_writes_the_fi
         assert find_record(parts, "second").exists() and not find_record(parts, FIRST).exists()
         find_record(parts, FIRST).mkdir()
         assert "will not report this backup" in back_up(parts, FIRST)
+
+
+def doctor_reports_the_age_of_the_newest_backup_without_failing():
+    def list_notices():
+        return [n["problem"] for n in diagnose(parts)["notices"] if n["check"] == "backup"]
+
+    with Replicated() as parts:
+        parts.start_klammd()
+        findings = diagnose(parts)["findings"]
+        assert list_notices() == ["no backup is on record"]
+        back_up(parts, FIRST)
+        assert not list_notices()
+        assert "backup   the newest backup of klammd is" in parts.klamm("doctor", ok=False).stdout
+        os.utime(find_record(parts, FIRST), (time.time() - 3 * 86400 - 60,) * 2)
+        assert list_notices() == ["the newest backup is 3 days old"]
+        assert diagnose(parts)["findings"] == findings and all(f["check"] != "backup" for f in findings)
 
 
 @long
@@ -164,6 +181,7 @@ def without_etcd_health_is_critical_and_doctor_claims_nothing_about_brokers():
 
 if __name__ == "__main__":
     run([a_standby_is_backed_up_while_commits_arrive_and_another_member_writes_the_file,
+         doctor_reports_the_age_of_the_newest_backup_without_failing,
          a_copy_that_is_behind_unconfirmed_or_ahead_is_backed_up_only_by_force,
          a_joining_klammd_gets_the_settings_of_the_hourly_backup,
          the_command_that_a_restore_prints_replicates_the_klammd_again,
