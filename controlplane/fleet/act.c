@@ -481,7 +481,7 @@ static bool note_ahead(struct process *p, const struct seen_process *s)
     bool before = p->ahead;
 
     if (s->revision == p->revision)
-        p->ahead = s->ahead;
+        p->ahead = s->ahead || seats_is_pinned(p->cluster->store, p);
     return p->ahead != before;
 }
 

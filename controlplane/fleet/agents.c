@@ -14,6 +14,7 @@
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/heartbeats.h"
 #include "controlplane/fleet/network/reach.h"
+#include "controlplane/fleet/network/relocations.h"
 #include "controlplane/fleet/generation.h"
 #include "controlplane/fleet/nodes/asking.h"
 #include "controlplane/fleet/objects/handout.h"
@@ -369,7 +370,8 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
             p->cluster->health_due_ms = 0;
         reported_take(f->store, n, o);
         task_runner_take_report(f->tasks, n, o);
-        if (act_report(&a, n, processes, &changed, &reason) ||
+        if ((node && relocations_take_report(f->store, f->config, n, &facts, processes, &reason)) ||
+            act_report(&a, n, processes, &changed, &reason) ||
             rebalance_report(f->store, n, json_object_get(o, "rebalances"), &moved, &reason) ||
             replicas_take_report(f->store, n, processes, &verified, &reason) ||
             leftovers_take_report(f->store, n, processes, &moved, &reason) ||

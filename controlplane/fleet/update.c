@@ -2,6 +2,7 @@
 #include "common/hex.h"
 #include "common/rng.h"
 #include "controlplane/fleet/act_internal.h"
+#include "controlplane/fleet/network/seats.h"
 #include "controlplane/fleet/strays.h"
 #include "controlplane/reconcile/plan.h"
 #include "controlplane/store/elastic.h"
@@ -102,6 +103,7 @@ static void ask_anew(const struct act *a, struct process *p, bool restart)
 err_t act_restart(const struct act *a, const struct process *next, struct why *reterr)
 {
     store_begin(a->store);
+    seats_pin(a->store, next, NULL);
     ask_anew(a, act_stored(a, next), true);
     return store_commit(a->store, reterr);
 }

@@ -5,6 +5,7 @@
  *   ACTIVE --a node was removed--> HEALING: its processes placed anew --all running--> ACTIVE
  *   ACTIVE --an update was asked for--> UPDATING, REBOOTING_BROKER: its plan (plan.h) --done--> ACTIVE
  *   ACTIVE --klammd's store is an old backup--> what runs with anything newer restarts, one by one
+ *   ACTIVE --a node has a new address--> what still serves at the previous one restarts, one by one
  *   any --DeleteCluster--> DELETING --tombstones--> all gone --> forgotten
  *
  * Level-triggered: events only wake it, so a lost, late or doubled report changes nothing but when.
@@ -64,7 +65,7 @@ enum reconcile_action {
     RECONCILE_RAISE,     /* all run the update's version: ask for its features */
     RECONCILE_GIVE_UP,   /* brokers cannot be drained, and stay, or features not be raised: -> ACTIVE */
     RECONCILE_FINISH,    /* the update is done, or undone: -> ACTIVE */
-    RECONCILE_RESTART,   /* `process` runs with what an old backup does not know: launch it anew */
+    RECONCILE_RESTART,   /* `process` is `ahead` of an old backup, or is to follow its node's address */
 };
 
 /* What the reconciler sees beside the cluster. All times are of the monotonic clock. */

@@ -10,8 +10,10 @@
 #include "common/map.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/store/placement.h"
+#include "controlplane/store/touch.h"
 
 #define RESERVED "/reserved"
+#define PINNED "/pinned"
 
 enum { NAME_BYTES = 48, OTHERS = 11 };
 
@@ -55,10 +57,33 @@ bool seats_find(struct store *s, const struct process *p, struct seat *ret)
     *ret = (struct seat){ .host = p->address, .advertised = p->address, .ports = ports_of(s, p) };
     if (!ret->ports)
         return true;
-    node = store_document(s, DOCUMENT_NODE_ADDRESS, p->host);
+    node = get_entry(s, p, PINNED);
+    if (!node)
+        node = store_document(s, DOCUMENT_NODE_ADDRESS, p->host);
     ret->host = json_get_text(node, "address");
     ret->advertised = json_get_text(node, "advertised");
     return ret->host && ret->advertised;
+}
+
+struct seat seats_locate_node(const struct node_facts *f)
+{
+    return (struct seat){ .host = f->address, .advertised = *f->advertised ? f->advertised : f->address };
+}
+
+static json_t *encode_location(struct seat at)
+{
+    return json_pack("{s:s, s:s}", "address", at.host, "advertised", at.advertised);
+}
+
+bool seats_is_pinned(struct store *s, const struct process *p)
+{
+    return get_entry(s, p, PINNED);
+}
+
+void seats_pin(struct store *s, const struct process *p, const struct seat *at)
+{
+    if (at || seats_is_pinned(s, p))
+        put_entry(s, p, PINNED, at ? encode_location(*at) : NULL);
 }
 
 int seats_port(const struct seat *t, int port)
@@ -279,6 +304,7 @@ static int choose_ports(struct store *s, const struct config *config, const stru
 
 void seats_give(struct store *s, const struct config *config, const struct process *p)
 {
+    seats_pin(s, p, NULL); /* of a removed broker with the same ID */
     put_entry(s, p, "", json_integer(choose_ports(s, config, p, p->host, 0)));
 }
 
@@ -323,6 +349,7 @@ void seats_move(struct store *s, const struct config *config, struct process *p,
         put_entry(s, p, "", json_integer(ports));
         p->restart = store_next_revision(s); /* after a restore, it may already run there with other ports */
     }
+    seats_pin(s, p, NULL);
     placement_set_host(p, host);
 }
 
@@ -358,17 +385,22 @@ static void log_present_conflict(void *ctx, const struct process *p, int ports)
     log_conflict(p, p->host, ports);
 }
 
-err_t seats_take(struct store *s, const struct node *n, const struct node_facts *f, struct why *reterr)
+err_t seats_take(struct store *s, struct node *n, const struct node_facts *f, struct why *reterr)
 {
-    const char *advertised = *f->advertised ? f->advertised : f->address;
+    const struct seat at = seats_locate_node(f);
     const json_t *old = store_document(s, DOCUMENT_NODE_ADDRESS, n->name);
-    json_t *o = json_pack("{s:s, s:s}", "address", f->address, "advertised", advertised);
+    json_t *o = encode_location(at);
 
     if (!*f->address || (old && json_equal(old, o))) {
         json_decref(o);
         return ERR_OK;
     }
     store_begin(s);
+    if (old) {
+        log_event(LOG_INFO, "node_address_changed", "name=%s from=%s to=%s advertised=%s", n->name,
+                  json_get_text_or_empty(old, "address"), at.host, at.advertised);
+        (void)store_touch_node(s, n);
+    }
     store_put_document(s, DOCUMENT_NODE_ADDRESS, n->name, o);
     if (placement_first_on(s, n->name))
         seats_find_conflicts(s, n->name, log_present_conflict, NULL);

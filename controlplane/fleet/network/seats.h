@@ -9,7 +9,8 @@
  * them a file that says where that is (api/kafka/routes.h).
  *
  * Kept in the store as resources: seats/<cluster's uuid> has the first port by process ("broker-1") and
- * its reservation ("broker-1/reserved": {node, ports}), nodes/<name> what an agent says of its node. */
+ * its reservation ("broker-1/reserved": {node, ports}), nodes/<name> what an agent says of its node. A
+ * process that has not followed its node yet (relocations.h) has "broker-1/pinned": {address, advertised}. */
 #ifndef KLAMM_CONTROLPLANE_FLEET_NETWORK_SEATS_H
 #define KLAMM_CONTROLPLANE_FLEET_NETWORK_SEATS_H
 
@@ -41,6 +42,12 @@ void seats_count_free(struct store *s, const struct config *config, struct place
 /* Whether `p` would have a block on `host`, or needs none. */
 bool seats_can_move(struct store *s, const struct config *config, const struct process *p, const char *host);
 
+/* The address and the advertised name of a node, borrowed from its facts. */
+struct seat seats_locate_node(const struct node_facts *f);
+bool seats_is_pinned(struct store *s, const struct process *p);
+/* In a transaction: keeps the process at `at` whatever its node reports. NULL ends that, as does a move. */
+void seats_pin(struct store *s, const struct process *p, const struct seat *at);
+
 /* The next five need an open transaction. The caller has made sure that the node has a free block. If it has
  * none, the process shares a block, and ports_conflict is logged. */
 
@@ -57,7 +64,7 @@ void seats_forget(struct store *s, const struct cluster *c);
 
 /* Where a node is; ERR_OK without a transaction when it is known. An error: the store is broken.
  * Its processes keep their blocks at a new address; ports_conflict is logged if they now share one. */
-err_t seats_take(struct store *s, const struct node *n, const struct node_facts *f, struct why *reterr);
+err_t seats_take(struct store *s, struct node *n, const struct node_facts *f, struct why *reterr);
 bool seats_knows(struct store *s, const char *node);
 
 /* Calls `found` for each process on `node`, or with NULL on any node, that shares its block. */
