@@ -8,6 +8,7 @@
 #include "agent/doctor/exams.h"
 #include "agent/logs/shipper.h"
 #include "agent/metrics/collector.h"
+#include "agent/network/node_address.h"
 #include "agent/rebalance/job.h"
 #include "agent/report/link.h"
 #include "agent/report/self.h"
@@ -37,6 +38,8 @@ struct agent {
     struct log_shipper *log_shipper;
     struct collector *collector;
     struct firewall *firewall;
+    const char *configured_address; /* --address, or NULL */
+    struct node_address *node_address;
     struct self self;
     struct loop_watch signals;
     struct loop_task report;

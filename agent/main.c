@@ -32,7 +32,6 @@
 #include "agent/join/command.h"
 #include "agent/network/firewall.h"
 #include "agent/network/interfaces.h"
-#include "agent/network/own.h"
 #include "agent/rebalance/command.h"
 #include "agent/report/facts.h"
 #include "agent/report/http.h"
@@ -263,13 +262,32 @@ static struct kf_security *security(void *ctx, const char *cluster_id)
     return s;
 }
 
-/* Its own address is known once the way to klammd is. */
+static bool is_allocated(void *ctx, const char *text)
+{
+    const struct agent *a = ctx;
+
+    for (unsigned i = 0; i < a->processes_n; i++)
+        if (process_owns_address(a->processes[i], text))
+            return true;
+    return false;
+}
+
+static void on_address_checked(void *ctx, const char *text)
+{
+    struct agent *a = ctx;
+
+    if (strcmp(a->join.facts.address, text) != 0) {
+        (void)snprintf(a->join.facts.address, sizeof(a->join.facts.address), "%s", text);
+        on_changed(a);
+    }
+    for (unsigned i = 0; i < a->processes_n; i++)
+        process_follow_address(a->processes[i]);
+}
+
 static json_t *facts(struct agent *a)
 {
     json_t *o = json_object();
 
-    if (!*a->join.facts.address)
-        (void)own_address(a->join.server, a->join.facts.address, sizeof(a->join.facts.address));
     encryption_probe_again(&a->volumes);
     a->join.facts.encryption = a->volumes.encryption.node;
     (void)snprintf(a->join.facts.volumes, sizeof(a->join.facts.volumes), "%s",
@@ -325,6 +343,9 @@ static err_t start_link(struct agent *a, struct link_options *o, struct why *ret
         process_hold(a->processes[i], true);
     a->hold.fire = check_hold;
     loop_timer_in(a->loop, &a->hold, HOLD_CHECK_MS);
+    a->process_options.node_address = a->join.facts.address;
+    a->node_address = node_address_new(&(struct node_address_options){
+        a->loop, a->data_dir, a->join.server, a->configured_address, is_allocated, on_address_checked, a });
     a->tasks = tasks_new(&(struct task_options){ &a->process_options, a->data_dir, a->installation });
     o->broker_program = a->process_options.broker_program;
     o->data_dir = a->data_dir;
@@ -631,6 +652,7 @@ int main(int argc, char **argv)
     }
     log_event(LOG_INFO, "agent_ready", "name=%s zone=%s server=%s", a.join.name, a.join.zone, a.join.server);
     e = loop_run(a.loop);
+    node_address_free(a.node_address);
     collector_stop(a.collector);
     log_shipper_stop(a.log_shipper);
     link_stop(a.link);

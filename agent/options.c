@@ -6,6 +6,7 @@
 #include "agent/agent.h"
 #include "agent/join/settings.h"
 #include "common/fs.h"
+#include "common/net.h"
 
 enum { GIB = 1 << 30 };
 
@@ -34,7 +35,7 @@ int agent_print_usage(FILE *to)
           "  --volume-group NAME       volume group for the lvm driver\n"
           "  --volume-reserve          preallocate the disk space of each volume\n"
           "  --interface NAME          network interface for broker addresses\n"
-          "  --address ADDRESS         IP address at which other nodes reach this node\n"
+          "  --address ADDRESS         IP address or DNS name of this node (default: detected)\n"
           "  --advertise NAME          host name or address at which clients reach it\n"
           "  --metrics 127.0.0.1:PORT  serve the agent's Prometheus metrics\n",
           to);
@@ -85,6 +86,16 @@ static bool take_fact(char to[AGENT_FACT_MAX])
     return *optarg && snprintf(to, AGENT_FACT_MAX, "%s", optarg) < AGENT_FACT_MAX;
 }
 
+static bool take_address(struct agent *a)
+{
+    static const char name[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.";
+    size_t n = strlen(optarg);
+
+    a->configured_address = optarg;
+    return net_family(optarg) ||
+           (n < AGENT_FACT_MAX && strspn(optarg, name) == n && strspn(optarg, "0123456789.") < n);
+}
+
 static bool parse_option(struct agent *a, int c)
 {
     struct node_facts *facts = &a->join.facts;
@@ -126,7 +137,7 @@ static bool parse_option(struct agent *a, int c)
         a->process_options.interface = optarg;
         return *optarg;
     case 'a':
-        return take_fact(facts->address);
+        return take_address(a);
     case 'w':
         return take_fact(facts->advertised);
     default:
@@ -164,6 +175,8 @@ bool agent_parse_options(int argc, char **argv, struct agent *a)
     while ((c = getopt_long(argc, argv, "", options, NULL)) != -1)
         if (!parse_option(a, c))
             return false;
+    if (a->configured_address && !net_family(a->configured_address) && !*a->join.facts.advertised)
+        (void)snprintf(a->join.facts.advertised, AGENT_FACT_MAX, "%s", a->configured_address);
     if (a->data_dir && settings_recall(a->data_dir, &a->join, &a->process_options.broker_program, &reason))
         fprintf(stderr, "klamm-agent: %s\n", reason.text);
     return optind == argc && a->data_dir && a->join.name && a->join.zone && a->join.server &&

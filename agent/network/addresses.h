@@ -1,6 +1,6 @@
 /* addresses - processes with addresses of their own: the agent puts them on the node's interface.
  *
- * An address that the node has already (127.x.y.z, or the node's own) is left as it is. Any other one is
+ * Only for addresses that klamm allocated. One that the node has already is left as it is. Any other one is
  * added, as a /32, to the interface whose network it lies in, and told to that network (ARP), so that
  * a broker that has come from another node is found at once. `dir`/address says what was added:
  *

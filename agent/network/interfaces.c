@@ -23,7 +23,8 @@ bool interfaces_have(const char *address)
         return false;
     fd = socket(at->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd >= 0) {
-        ret = bind(fd, at->ai_addr, at->ai_addrlen) == 0;
+        /* With ip_nonlocal_bind, only the route lookup of connect fails. Nothing is sent. */
+        ret = bind(fd, at->ai_addr, at->ai_addrlen) == 0 && connect(fd, at->ai_addr, at->ai_addrlen) == 0;
         close(fd);
     }
     freeaddrinfo(at);
@@ -91,6 +92,27 @@ json_t *interfaces_report(size_t most)
     }
     freeifaddrs(all);
     return list;
+}
+
+json_t *interfaces_map_addresses(void)
+{
+    struct ifaddrs *all;
+    json_t *map;
+
+    if (getifaddrs(&all) < 0)
+        return NULL;
+    map = json_object();
+    for (const struct ifaddrs *i = all; i; i = i->ifa_next) {
+        int family = i->ifa_addr ? i->ifa_addr->sa_family : AF_UNSPEC;
+        char text[NI_MAXHOST];
+
+        if ((family == AF_INET || family == AF_INET6) &&
+            !getnameinfo(i->ifa_addr, sizeof(struct sockaddr_in6), text, sizeof(text), NULL, 0,
+                         NI_NUMERICHOST))
+            json_object_set_new(map, text, json_string_nocheck(i->ifa_name));
+    }
+    freeifaddrs(all);
+    return map;
 }
 
 struct change {

@@ -25,6 +25,10 @@ void interfaces_list(const struct ifaddrs *all, struct buf *ret);
  * ["10.1.1.5/24"]. It is empty if they cannot be read. */
 json_t *interfaces_report(size_t most);
 
+/* Returns a new object with the interface of each IPv4 and IPv6 address, by address, or NULL if they cannot
+ * be read. It includes the interfaces that are down. */
+json_t *interfaces_map_addresses(void);
+
 /* The address as a /32. There already, or gone already: ERR_OK. */
 err_t interfaces_add(const char *interface, struct in_addr address, struct why *reterr);
 err_t interfaces_remove(const char *interface, struct in_addr address, struct why *reterr);

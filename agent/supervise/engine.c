@@ -1,5 +1,6 @@
 #include "agent/supervise/engine.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/supervise/store_access.h"
@@ -137,6 +138,18 @@ bool engine_is_unmanaged(const char *dir)
 
     return !fs_read_all(fs_posix(), path, ENGINE_PROPERTIES_BYTES_MAX, &text) &&
            !strstr(buf_text(&text), "\n" MANAGED_PROPERTY);
+}
+
+void engine_read_host(const char *dir, char ret[ENGINE_HOST_BYTES])
+{
+    OWNED_MEM char *path = mem_printf("%s/server.properties", dir);
+    OWNED_BUF text = { 0 };
+    const char *line = fs_read_all(fs_posix(), path, ENGINE_PROPERTIES_BYTES_MAX, &text)
+                           ? NULL
+                           : strstr(buf_text(&text), "\nlisteners=");
+
+    if (!line || (sscanf(line, "%*[^:]://[%63[^]]", ret) != 1 && sscanf(line, "%*[^:]://%63[^:]", ret) != 1))
+        ret[0] = '\0';
 }
 
 void engine_format_args(const char *program, const struct wanted_process *w, const char *dir,

@@ -11,7 +11,7 @@ void engine_properties(const struct wanted_process *w, const char *dir, struct b
  * upgrade of klammd alone is no reason for a restart. */
 bool engine_is_outdated(const struct wanted_process *w, const char *dir, struct slice running);
 
-enum { ENGINE_ARGS_MAX = 17, ENGINE_PROPERTIES_BYTES_MAX = 1 << 20 };
+enum { ENGINE_ARGS_MAX = 17, ENGINE_PROPERTIES_BYTES_MAX = 1 << 20, ENGINE_HOST_BYTES = 64 };
 /* argv of formatting and of running; the texts are new, the caller frees each (engine_args_done). */
 void engine_format_args(const char *program, const struct wanted_process *w, const char *dir,
                         char *ret[ENGINE_ARGS_MAX]);
@@ -22,5 +22,7 @@ void engine_args_done(char *args[ENGINE_ARGS_MAX]);
 err_t engine_write_properties(const struct wanted_process *w, const char *dir, struct why *reterr);
 /* Whether <dir>/server.properties was written by an agent that did not set klamm.managed.directory. */
 bool engine_is_unmanaged(const char *dir);
+/* Reads the address of the first listener from <dir>/server.properties; "" if there is none. */
+void engine_read_host(const char *dir, char ret[ENGINE_HOST_BYTES]);
 
 #endif

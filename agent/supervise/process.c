@@ -86,8 +86,7 @@ static void hold_address(struct process *p)
 {
     struct why reason = { "" };
 
-    p->addressed = p->wanted.gone || p->wanted.stopped ||
-                   address_hold(p->dir, process_listens_at(p), p->o->interface, &reason) == ERR_OK;
+    p->addressed = p->wanted.gone || p->wanted.stopped || process_host_hold(p, &reason) == ERR_OK;
     if (!p->addressed)
         log_event(LOG_ERROR, "address_not_held", "id=%s reason=\"%s\"", p->wanted.id, reason.text);
 }
@@ -144,7 +143,7 @@ static void spawn(struct process *p, bool format)
     err_t e = process_launch(p, format, &fd, &reason);
     bool adopted = is_here_already(p, e, &fd);
 
-    if (e == ERR_AGAIN && (p->volume.is_waiting || p->objects.is_waiting)) {
+    if (e == ERR_AGAIN && (p->host.is_waiting || p->volume.is_waiting || p->objects.is_waiting)) {
         probe_end(&p->probe);
         feed_type(p, SUPERVISE_BLOCKED, 0);
         return;
@@ -302,6 +301,24 @@ static void restart_when_due(struct process *p)
         restart(p);
 }
 
+void process_follow_address(struct process *p)
+{
+    enum relocation_action action = process_host_decide(p);
+
+    if (action == RELOCATION_NOTHING)
+        return;
+    if (action == RELOCATION_LAUNCH) {
+        p->host.is_waiting = false;
+        p->reason[0] = '\0';
+        feed_type(p, SUPERVISE_RESTART, 0);
+    } else if (p->core.state == SUPERVISE_STARTING || p->core.state == SUPERVISE_RUNNING) {
+        log_event(LOG_INFO, "process_changes_address", "id=%s from=%s", p->wanted.id, p->host.launched);
+        restart(p);
+    }
+    if (action == RELOCATION_RESTART_QUICKLY)
+        feed_type(p, SUPERVISE_HURRY, 0);
+}
+
 static void on_volume_ready(struct process *p)
 {
     if (p->pidfd.fd < 0)
@@ -359,6 +376,10 @@ static void on_still(struct pulse *pulse)
 {
     struct process *p = container_of(pulse, struct process, pulse);
 
+    if (process_host_is_missing(p)) { /* the question could not reach it */
+        pulse_begin(&p->pulse, p->pid);
+        return;
+    }
     log_event(LOG_WARN, "process_stands_still", "id=%s pid=%d silence_ms=%d", p->wanted.id, p->pid,
               PULSE_SILENCE_MS);
     signal_process(p, SIGKILL);
@@ -438,6 +459,7 @@ err_t process_new(const struct process_options *o, struct wanted_process *w, str
     p->security = kf_security_new();
     p->routes = mem_printf("%s/files/" WANTED_ROUTES, p->dir);
     routes_add(p->routes);
+    engine_read_host(p->dir, p->host.launched);
     access_begin(&p->access, o->loop, p->dir, o->volumes->data_dir, o->changed, o->ctx);
     process_volume_begin(p, on_volume_ready);
     tell_by_files(p);
@@ -518,6 +540,10 @@ void process_want(struct process *p, struct wanted_process *w)
     process_want_throughput(p, w);
     process_want_level(p, w);
     process_objects_want(p, w);
+    if (process_host_take(p, w)) {
+        monitor(p);
+        process_follow_address(p);
+    }
     /* Older or the same: a stale instruction does nothing. And nothing comes back from gone. */
     if (w->revision <= p->wanted.revision || (p->wanted.gone && !w->gone))
         return;
@@ -545,6 +571,7 @@ void process_want(struct process *p, struct wanted_process *w)
     if (p->wanted.stopped)
         sync_end(&p->sync);
     feed_type(p, p->wanted.stopped ? SUPERVISE_WANT_STOPPED : SUPERVISE_WANT_RUN, 0);
+    process_follow_address(p);
     restart_when_due(p);
     p->o->changed(p->o->ctx);
 }

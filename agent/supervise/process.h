@@ -39,6 +39,7 @@ struct process_options {
     const char *broker_program;
     struct isolation isolation; /* zero: off */
     const char *interface; /* for addresses of their own (agent/network/addresses.h); NULL: found */
+    const char *node_address; /* the node's current one, "" or NULL if unknown; changes in place */
     void (*changed)(void *ctx); /* what is seen of some process changed */
     void *ctx;
 };
@@ -54,6 +55,8 @@ struct process *process_free(struct process *p);
 void process_want(struct process *p, struct wanted_process *w);
 /* Uses the key that its volume is waiting for, if it is among the `keys` of a poll response. */
 void process_take_key(struct process *p, const json_t *keys);
+/* Checks the node's addresses, and acts as relocation.h says. */
+void process_follow_address(struct process *p);
 void process_shutdown(struct process *p);
 /* Right after process_new: postpones the launch of a process that has access files, which may be outdated,
  * until this is called with false or klammd sends its desired state. A running process is adopted at once. */
@@ -70,6 +73,8 @@ const char *process_address(const struct process *p, uint16_t *ret_port,
 /* How the nodes of its cluster are spoken to by somebody who outlives it: the caller's. NULL: it is of
  * another cluster than `cluster_id`, which may be NULL for its own. */
 struct kf_security *process_cluster_security(const struct process *p, const char *cluster_id);
+/* Whether the agent adds this address to the node for it. */
+bool process_owns_address(const struct process *p, const char *address);
 bool process_is_controller(const struct process *p);
 /* The caller owns `ret` (seen_done). */
 void process_seen(const struct process *p, struct seen_process *ret);

@@ -6,6 +6,7 @@
 #include "agent/supervise/cgroup_process.h"
 #include "agent/supervise/exporters.h"
 #include "agent/supervise/process.h"
+#include "agent/supervise/process_host.h"
 #include "agent/supervise/process_objects.h"
 #include "agent/supervise/process_volume.h"
 #include "agent/supervise/supervise.h"
@@ -33,6 +34,7 @@ struct process {
     bool monitored;   /* it has been told what is wanted of open monitoring */
     bool handed;      /* it has the files that are wanted */
     bool held;        /* process_hold */
+    struct process_host host;
     struct process_volume volume;
     struct process_objects objects;
     struct isolation_report isolation; /* of the running process */

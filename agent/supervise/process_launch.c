@@ -1,5 +1,4 @@
 /* Prepares a process's directory and cgroup, and starts or adopts the broker program. */
-#include "agent/network/addresses.h"
 #include "agent/supervise/engine.h"
 #include "agent/supervise/journal.h"
 #include "agent/supervise/process_internal.h"
@@ -13,7 +12,7 @@ static err_t prepare(struct process *p, struct why *reterr)
     err_t e = p->o->firewall ? firewall_check_launch(p->o->firewall, p->wanted.id, reterr) : ERR_OK;
 
     if (!e)
-        e = address_hold(p->dir, process_listens_at(p), p->o->interface, reterr);
+        e = process_host_prepare(p, reterr);
     if (!e)
         e = process_volume_up(p, reterr);
     if (!e)
@@ -23,7 +22,9 @@ static err_t prepare(struct process *p, struct why *reterr)
     if (e)
         return e;
     journal_rotate(p->dir, JOURNAL_BYTES_MAX);
-    return engine_write_properties(&p->wanted, p->dir, reterr);
+    e = engine_write_properties(&p->wanted, p->dir, reterr);
+    engine_read_host(p->dir, p->host.launched);
+    return e;
 }
 
 static void note_limits(struct process *p, err_t e, const struct why *reason)

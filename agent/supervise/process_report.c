@@ -45,6 +45,7 @@ void process_tell_place(const struct process *p, json_t *seen)
 
     json_object_set_new(seen, "cluster", json_string(p->wanted.cluster_name));
     json_object_set_new(seen, "address", json_string(p->wanted.address));
+    process_host_report(p, seen);
     if (p->pidfd.fd >= 0)
         json_object_set_new(seen, "isolation", isolation_report_encode(&p->isolation));
     if (p->pidfd.fd >= 0 && p->core.state == SUPERVISE_RUNNING) /* a new child may not have called exec yet */

@@ -150,6 +150,14 @@ static unsigned on_blocked(struct supervise *s)
     return SUPERVISE_REPORT;
 }
 
+static unsigned on_hurry(struct supervise *s, const struct supervise_event *e)
+{
+    if (s->state != SUPERVISE_STOPPING || s->hurried || s->timer_ms <= e->now_ms + SUPERVISE_HURRY_MS)
+        return 0;
+    s->timer_ms = e->now_ms + SUPERVISE_HURRY_MS;
+    return SUPERVISE_SET_TIMER;
+}
+
 static unsigned on_ready(struct supervise *s)
 {
     if (s->state != SUPERVISE_STARTING)
@@ -250,6 +258,8 @@ unsigned supervise_step(struct supervise *s, const struct supervise_event *e)
         return on_restart(s, e);
     case SUPERVISE_BLOCKED:
         return on_blocked(s);
+    case SUPERVISE_HURRY:
+        return on_hurry(s, e);
     case SUPERVISE_SHUTDOWN:
         s->shutdown = true;
         return on_end(s, e);

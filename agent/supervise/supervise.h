@@ -58,6 +58,7 @@ enum supervise_event_type {
     SUPERVISE_WANT_RUN, /* after that: launched again */
     SUPERVISE_RESTART,  /* what runs is stopped and launched anew; what waits is launched at once */
     SUPERVISE_BLOCKED,  /* the format or launch must wait for SUPERVISE_RESTART; it is no failure */
+    SUPERVISE_HURRY,    /* a process that is being stopped cannot hand over: do not wait for that */
     SUPERVISE_SHUTDOWN, /* the agent stops its processes and itself */
 };
 

@@ -61,6 +61,22 @@ static void a_restart_stops_what_runs_with_time_to_hand_over_and_launches_at_onc
     assert_string_equal(supervise_seen(&s), "starting");
 }
 
+static void a_process_that_cannot_hand_over_is_not_given_time_for_it(void **state)
+{
+    struct supervise s = { 0 };
+
+    (void)state;
+    (void)step(&s, SUPERVISE_START, 0, true, 0);
+    assert_int_equal(step(&s, SUPERVISE_HURRY, 1, true, 0), 0);
+    (void)step(&s, SUPERVISE_RESTART, 10, true, 0);
+    assert_int_equal(step(&s, SUPERVISE_HURRY, 20, true, 0), SUPERVISE_SET_TIMER);
+    assert_int_equal(step(&s, SUPERVISE_HURRY, 1020, true, 0), 0);
+    assert_int_equal(s.timer_ms, 20 + SUPERVISE_HURRY_MS);
+    assert_true(step(&s, SUPERVISE_TIMER, s.timer_ms, true, 0) & SUPERVISE_TERM);
+    assert_int_equal(step(&s, SUPERVISE_HURRY, 2020, true, 0), 0); /* it still has time to flush its logs */
+    assert_true(step(&s, SUPERVISE_EXITED, 2100, true, 0) & SUPERVISE_LAUNCH);
+}
+
 static void a_restart_that_is_overtaken_by_a_shutdown_or_a_tombstone_launches_nothing(void **state)
 {
     struct supervise s = { 0 }, t;
@@ -207,6 +223,7 @@ TEST_MAIN(TEST(a_new_process_is_formatted_launched_and_reported_running),
           TEST(a_blocked_launch_waits_without_a_timer_and_never_counts_as_failed),
           TEST(an_adopted_process_is_probed_and_not_launched_again),
           TEST(a_restart_stops_what_runs_with_time_to_hand_over_and_launches_at_once),
+          TEST(a_process_that_cannot_hand_over_is_not_given_time_for_it),
           TEST(a_restart_that_is_overtaken_by_a_shutdown_or_a_tombstone_launches_nothing),
           TEST(the_first_restart_is_at_once_and_later_ones_wait_longer_and_longer),
           TEST(a_shutdown_asks_twice_and_then_kills),
