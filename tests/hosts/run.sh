@@ -19,7 +19,8 @@ if [ $# != 0 ]; then
 fi
 bad=0
 for tests in lab_test.py hosts_test.py security_groups_test.py health_test.py maintenance_test.py drain_test.py \
-    silent_cut_test.py encryption_test.py; do
+    silent_cut_test.py encryption_test.py address_test.py; do
     "$python" "$tests" || bad=1
 done
+"$python" address_test.py --no-domain || bad=1
 exit $bad

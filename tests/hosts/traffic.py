@@ -50,7 +50,7 @@ class Traffic:
     def __enter__(self) -> Self:
         until(lambda: self.timed("seen").get("acked", 0) > RATE / 2, 30, "records are acknowledged")
         # A client whose request to join is under way when the coordinator's machine dies waits for five minutes.
-        until(lambda: json.loads(ask(self.checker, "totals"))["group"], 30, "the group reads")
+        until(lambda: self.totals()["group"], 30, "the group reads")
         self.mark()
         return self
 
@@ -65,6 +65,13 @@ class Traffic:
         longest = until(over, 30, "all partitions are acknowledged again")
         assert longest < SILENCE_S_MAX, f"a partition was silent for {longest:.1f} s"
         return longest
+
+    def totals(self) -> Any:
+        return json.loads(ask(self.checker, "totals"))
+
+    def set_bootstrap(self, brokers: str) -> None:
+        """For the clients that check the cluster; those that are running are not affected."""
+        ask(self.checker, f"bootstrap {brokers}")
 
     def healthy(self) -> bool:
         return bool(json.loads(ask(self.checker, "health"))["healthy"])
