@@ -187,10 +187,10 @@ $(FUZZ): %: %.o $B/tests/fuzz/replay.o $B/libtest.a $B/libbroker.a $B/libcontrol
 # The simulators: tests/sim/x_sim.c with what they share.
 sim_obj = $(patsubst %.c,$B/%.o,$(filter-out %_sim.c,$(1)))
 SIMS := $(patsubst %.c,$B/%,$(wildcard tests/sim/*_sim.c))
-SIM_SHARED := $(call sim_obj,$(filter-out tests/sim/fleet_% tests/sim/append_% tests/sim/replicator_%,\
-                $(wildcard tests/sim/*.c)))
+SIM_SHARED := $(call sim_obj,$(filter-out tests/sim/fleet_% tests/sim/append_% tests/sim/replicator_% \
+                tests/sim/election_%,$(wildcard tests/sim/*.c)))
 $B/tests/sim/%.o: CFLAGS += -O2
-$(filter-out %/fleet_sim %/append_sim %/replicator_sim,$(SIMS)): %: %.o $(SIM_SHARED) $B/libbroker.a $(BASE)
+$(filter-out %/fleet_sim %/append_sim %/replicator_sim %/election_sim,$(SIMS)): %: %.o $(SIM_SHARED) $B/libbroker.a $(BASE)
 	$(link)
 
 # Of the control plane and the agents, whose clock and chance are the simulator's.
@@ -213,10 +213,19 @@ SIM_LIBS.replicator_sim := $B/libreplicator.a
 $B/tests/sim/replicator_sim: %: %.o $(SIM_SHARED.replicator_sim) $(SIM_LIBS.replicator_sim) $(BASE)
 	$(link)
 
+# Replicated klammds with a model of etcd.
+SIM_SHARED.election_sim := $(call sim_obj,$(wildcard tests/sim/election_*.c)) $B/tests/sim/sim.o
+SIM_LIBS.election_sim := $B/libcontrolplane.a
+SIM_FLAGS.election_sim := $(SIM_FLAGS.fleet_sim) $(addprefix -Xlinker --wrap=,etcd_call etcd_get_cluster \
+                            etcd_select_cluster lease_get lease_explain lease_pin restart_now)
+$B/tests/sim/election_sim: LDLIBS += $(SIM_FLAGS.election_sim)
+$B/tests/sim/election_sim: %: %.o $(SIM_SHARED.election_sim) $(SIM_LIBS.election_sim) $(BASE)
+	$(link)
+
 sims: $(SIMS)
 
 sim: sims ## simulate clusters under faults, once for each seed; SEEDS=1-5000 SIMS_RUN="raft txn ..." (default: all)
-	@tests/sim/run.sh $B $(foreach s,$(or $(SIMS_RUN),raft cluster group txn share compaction append tier cut fleet replicator),$s=$(or $(SEEDS),1-5000))
+	@tests/sim/run.sh $B $(foreach s,$(or $(SIMS_RUN),raft cluster group txn share compaction append tier cut fleet replicator election),$s=$(or $(SEEDS),1-5000))
 
 # One simulator with one file of the code under test replaced (tests/sim/mutants.sh).
 sim-mutant:
@@ -330,6 +339,6 @@ clean:
 	rm -rf build
 
 -include $(OBJ:.o=.d) $(SIM_SHARED:.o=.d) $(SIM_SHARED.fleet_sim:.o=.d) $(SIM_SHARED.append_sim:.o=.d) \
-         $(SIMS:%=%.d) $(FUZZ:%=%.d) $B/tests/fuzz/replay.d \
+         $(SIM_SHARED.election_sim:.o=.d) $(SIMS:%=%.d) $(FUZZ:%=%.d) $B/tests/fuzz/replay.d \
          $(patsubst %.c,$B/%.d,$(wildcard tests/interop/*/*.c tests/bench/*.c tests/faults/*.c tests/hosts/*.c \
              scripts/reference/*.c tests/objects/*.c tests/etcd/*.c tests/replicator/tools/*.c))

@@ -119,6 +119,18 @@ static void forget(struct agent *a, struct process *p)
     process_free(p);
 }
 
+static void take_keys(void *ctx, const json_t *response)
+{
+    struct agent *a = ctx;
+
+    for (unsigned i = 0; i < a->processes_n; i++)
+        process_take_key(a->processes[i], json_object_get(response, "keys"));
+    volume_keys_wipe(json_object_get(response, "keys"));
+    for (unsigned i = 0; i < a->processes_n; i++)
+        process_take_objects(a->processes[i], response);
+    volume_keys_wipe(json_object_get(response, "objectKeys"));
+}
+
 static void on_wanted(void *ctx, const json_t *wanted)
 {
     struct agent *a = ctx;
@@ -150,12 +162,7 @@ static void on_wanted(void *ctx, const json_t *wanted)
         forget_gone(a, processes);
     for (unsigned i = 0; i < a->processes_n; i++)
         process_want_replicas(a->processes[i], json_object_get(wanted, "replicas"));
-    for (unsigned i = 0; i < a->processes_n; i++)
-        process_take_key(a->processes[i], json_object_get(wanted, "keys"));
-    volume_keys_wipe(json_object_get(wanted, "keys"));
-    for (unsigned i = 0; i < a->processes_n; i++)
-        process_take_objects(a->processes[i], wanted);
-    volume_keys_wipe(json_object_get(wanted, "objectKeys"));
+    take_keys(a, wanted);
     tasks_want(a->tasks, a->stopping ? NULL : wanted);
     jobs_want(&a->rebalances, a->stopping ? NULL : json_object_get(wanted, "rebalances"));
     topics_want(&a->topics, a->stopping ? NULL : json_object_get(wanted, "asks"));
@@ -511,9 +518,15 @@ static void find_limits(struct agent *a)
 
 static err_t start(struct agent *a, struct why *reterr)
 {
-    struct link_options link = { .server = a->join.server, .identity_dir = a->identity_dir,
-                                 .name = a->join.name, .zone = a->join.zone, .installation = a->installation,
-                                 .wanted = on_wanted, .unchanged = on_unchanged, .removed = on_removed,
+    struct link_options link = { .server = a->join.server,
+                                 .identity_dir = a->identity_dir,
+                                 .name = a->join.name,
+                                 .zone = a->join.zone,
+                                 .installation = a->installation,
+                                 .wanted = on_wanted,
+                                 .unchanged = on_unchanged,
+                                 .removed = on_removed,
+                                 .keys = take_keys,
                                  .ctx = a };
     err_t e = lock(a, reterr);
 

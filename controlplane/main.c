@@ -29,6 +29,7 @@
 #include "controlplane/ha/restart.h"
 #include "controlplane/ha/setup/command.h"
 #include "controlplane/replicated.h"
+#include "controlplane/store/copy.h"
 #include "controlplane/store/lock.h"
 #include "controlplane/store/marks.h"
 #include "controlplane/store/sober.h"
@@ -143,6 +144,8 @@ static err_t start_alone(struct klammd *k, struct why *reterr)
     if (!e)
         e = open_authority(k, (const char *const *)names, reterr);
     names_free(names);
+    if (!e && store_may_have_moved(k->services.api.store))
+        names_add_own_urls(k->config);
     return e ? e : services_start(&k->services, k->base, k->ca, reterr);
 }
 

@@ -3,12 +3,18 @@
 #include <curl/curl.h>
 #include <unistd.h>
 
+#include "api/rest/stale.h"
+#include "common/clock.h"
 #include "common/invariant.h"
 #include "common/log.h"
 #include "controlplane/config/names.h"
+#include "controlplane/fleet/generation.h"
+#include "controlplane/fleet/rollback.h"
 #include "controlplane/fleet/security/shared_ca.h"
+#include "controlplane/fleet/unlock.h"
 #include "controlplane/ha/restart.h"
 #include "controlplane/room.h"
+#include "controlplane/store/copy.h"
 
 struct replicated {
     struct event_base *base;
@@ -19,6 +25,7 @@ struct replicated {
     struct gate *gate;
     uint8_t sealing_key[SEAL_KEY_BYTES];
     unsigned configured_urls_n;
+    struct rollback rollback;
     char *authority; /* received, but not installed yet */
     bool is_read_only, has_resigned, is_authority_failing;
 };
@@ -87,8 +94,13 @@ static err_t start_leading(struct replicated *r, const struct member_view *view,
     struct api *api = &r->services->api;
     err_t e = install_authority(r, reterr);
 
+    if (e)
+        return e;
+    e = store_open(path, &api->store, reterr);
+    if (e == ERR_CORRUPT && !replica_set_aside(path, NULL))
+        restart_now(reterr->text);
     if (!e)
-        e = store_open(path, &api->store, reterr);
+        rollback_init(&r->rollback, api->store, clock_wall_ms());
     if (!e)
         e = member_lead(r->member, api->store, reterr);
     if (!e)
@@ -107,10 +119,13 @@ static err_t start_reading(struct replicated *r, const struct member_view *view,
 
     if (e)
         return e;
-    r->is_read_only = true;
+    r->is_read_only = r->services->api.is_stale = true;
     store_hold(r->services->api.store, view->trouble.text);
     log_event(LOG_ERROR, "read_only", "reason=\"%s\"", view->trouble.text);
-    return services_start(r->services, r->base, r->ca, reterr);
+    e = services_start(r->services, r->base, r->ca, reterr);
+    if (!e)
+        unlock_offer(r->services->api.fleet);
+    return e;
 }
 
 /* The other threads may be using libraries that exit would tear down. */
@@ -119,6 +134,19 @@ static _Noreturn void stop_failed(struct replicated *r, const struct why *reason
     log_event(LOG_ERROR, "klammd_failed", "reason=\"%s\"", reason->text);
     member_free(r->member);
     _exit(1);
+}
+
+/* `seen` is the position that an agent presents, or NULL. */
+static void check_history(struct replicated *r, const struct replica_point *seen)
+{
+    struct store *s = r->services->api.store;
+    struct why evidence, reason;
+
+    if (store_replaced(s) || !member_check_history(r->member, seen, &evidence))
+        return;
+    if (rollback_declare(&r->rollback, s, evidence.text, clock_wall_ms(), &reason))
+        stop_failed(r, &reason);
+    restart_now("it has begun a new generation");
 }
 
 static void follow_authority(struct replicated *r)
@@ -157,6 +185,10 @@ static bool adapt_services(void *ctx, const struct member_view *view)
         stop_failed(r, &reason);
     if (r->is_read_only)
         store_hold(api->store, view->trouble.text);
+    if (view->role == MEMBER_LEADER)
+        check_history(r, NULL);
+    if (view->role == MEMBER_LEADER && member_store_removals(r->member, &reason))
+        stop_failed(r, &reason);
     if (view->role == MEMBER_LEADER && has_new_urls)
         fleet_answer_all_polls(api->fleet);
     if (view->role == MEMBER_RESIGNED && !r->has_resigned) {
@@ -173,13 +205,29 @@ static void serve_api(void *ctx, struct http_request *request)
 {
     const struct replicated *r = ctx;
 
+    if (r->is_read_only)
+        http_answer_header(request, STALE_HEADER, "true");
     services_handle_api(r->services, request);
+}
+
+/* An agent must not get instructions from a state that is older than the one it has seen. */
+static void check_first_poll(struct replicated *r, const struct http_request *request)
+{
+    const struct node *n = store_node(r->services->api.store, str_of(request->peer));
+    json_auto_t *poll =
+        n && n->heard ? NULL : json_loadb((const char *)request->body.p, request->body.n, 0, NULL);
+    struct replica_point seen;
+
+    if (poll && generation_read_position(r->sealing_key, poll, &seen))
+        check_history(r, &seen);
 }
 
 static void serve_agent(void *ctx, struct http_request *request)
 {
-    const struct replicated *r = ctx;
+    struct replicated *r = ctx;
 
+    if (request->peer && str_is(request->path, "/agent/v1/poll"))
+        check_first_poll(r, request);
     services_handle_agent(r->services, request);
 }
 
@@ -210,7 +258,8 @@ err_t replicated_new(struct event_base *base, struct config *config, struct serv
     services->api.member = r->member;
     services->api.receipt_key = r->sealing_key;
     r->gate = gate_new(&(struct gate_options){ base, config, r->member, r->sealing_key, adapt_services,
-                                               serve_api, serve_agent, room_is_change, room_refuse, r });
+                                               serve_api, serve_agent, room_is_change, room_refuse,
+                                               room_answer_readiness, r });
     return ERR_OK;
 }
 
@@ -230,6 +279,7 @@ struct replicated *replicated_free(struct replicated *r)
         return NULL;
     gate_free(r->gate);
     member_free(r->member);
+    rollback_done(&r->rollback);
     mem_free(r->authority);
     mem_free(r);
     return NULL;

@@ -73,6 +73,12 @@ void room_refuse(struct http_request *r, int status, const char *reason)
     }
 }
 
+void room_answer_readiness(struct http_request *r, const char *trouble)
+{
+    http_reply_json(r, trouble ? 503 : 200, NULL,
+                    json_pack("{s:s, s:s*}", "status", trouble ? "unavailable" : "ok", "reason", trouble));
+}
+
 /* The AWS SDKs number their attempts. */
 static bool is_retry(const struct http_request *r)
 {

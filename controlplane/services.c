@@ -74,8 +74,10 @@ void services_handle_api(struct services *s, struct http_request *r)
     struct api *api = &s->api;
 
     r->ctx = api;
-    if (!console_handle(r, api->config->region) && !room_refuses(api->store, r) &&
-        !metrics_handle(api->store, api->config, api->fleet, api->member, r))
+    if (str_is(r->method, "GET") && str_is(r->path, "/ready"))
+        room_answer_readiness(r, store_trouble(api->store));
+    else if (!console_handle(r, api->config->region) && !room_refuses(api->store, r) &&
+             !metrics_handle(api->store, api->config, api->fleet, api->member, r))
         api_handle(r);
 }
 

@@ -48,7 +48,8 @@ suite.swarm-checker = python3 -B tests/swarm/violations_test.py && python3 -B te
 # make check
 suite.integration    = tests/integration/run.sh
 suite.sim            = nice tests/sim/run.sh $B raft=1-4000 cluster=1-800 group=1-70 txn=1-500 share=1-300 \
-                          compaction=1-300 append=1-800 tier=1-2000 cut=1-1000 fleet=1-12 replicator=1-40
+                          compaction=1-300 append=1-800 tier=1-2000 cut=1-1000 fleet=1-12 replicator=1-40 \
+                          election=1-8
 needs.sim            = sims
 suite.upgrade        = tests/upgrade/run.sh
 needs.upgrade        = released
@@ -95,11 +96,12 @@ suite.packages        = tests/packages/run.sh
 suite.sim-mutants     = tests/sim/mutants.sh $B
 needs.sim-mutants     = all sims
 suite.sim-more        = tests/sim/run.sh $B raft=4001-8000 cluster=801-2500 group=71-300 txn=501-1000 share=301-500 \
-                            compaction=301-1000 append=801-4000 tier=2001-10000 cut=1001-5000 fleet=13-60 replicator=41-400
+                            compaction=301-1000 append=801-4000 tier=2001-10000 cut=1001-5000 fleet=13-60 replicator=41-400 \
+                            election=9-80
 needs.sim-more        = sims
 suite.sim-long        = tests/sim/run.sh $B raft=10001-27000 cluster=10001-15400 group=1001-1530 txn=1001-4800 \
                             share=1001-1600 compaction=1001-3200 append=10001-18000 tier=10001-40000 \
-                            cut=5001-20000 fleet=1001-1080 replicator=1001-1800
+                            cut=5001-20000 fleet=1001-1080 replicator=1001-1800 election=1001-1200
 needs.sim-long        = sims
 suite.terraform       = tests/terraform/run.sh
 suite.terraform-aws   = tests/interop/terraform/run.sh
@@ -112,7 +114,7 @@ suite.hosts           = tests/hosts/run.sh
 needs.hosts           = $(HOSTS_TOOLS)
 suite.etcd-all        = tests/etcd/run.sh --all
 needs.etcd-all        = $(needs.etcd)
-suite.faults-etcd     = tests/hosts/run.sh replicated_test.py
+suite.faults-etcd     = tests/hosts/run.sh power_failure_test.py && tests/hosts/run.sh replicated_test.py
 needs.faults-etcd     = $(HOSTS_TOOLS)
 suite.replicator-all  = tests/replicator/run.sh --full
 needs.replicator-all  = $(needs.replicator)

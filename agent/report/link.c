@@ -12,6 +12,7 @@
 #include "agent/report/link_identities.h"
 #include "agent/report/link_loan.h"
 #include "agent/report/link_policy.h"
+#include "agent/report/link_unlock.h"
 #include "agent/report/lookout.h"
 #include "agent/report/pki.h"
 #include "agent/report/revocations.h"
@@ -22,6 +23,7 @@
 #include "api/agent/messages.h"
 #include "api/agent/objects.h"
 #include "api/agent/tasks.h"
+#include "api/agent/unlock.h"
 #include "common/backoff.h"
 #include "common/clock.h"
 #include "common/hex.h"
@@ -159,7 +161,7 @@ static void take(struct loop_task *t)
     if (removed)
         l->o.removed(l->o.ctx, message ? message : "klammd gave no reason");
     else if (!atomic_load(&l->stop))
-        l->o.wanted(l->o.ctx, answer);
+        (json_object_get(answer, "revision") ? l->o.wanted : l->o.keys)(l->o.ctx, answer);
     json_decref(answer);
 }
 
@@ -419,12 +421,29 @@ static err_t send_poll(struct link *l, const struct http_call *call, json_t *des
     l->is_legacy_new = false;
     pthread_mutex_unlock(&l->lock);
     json_object_set_new(body, "revision", json_integer(revision));
+    servers_add_position(l->servers, body);
     e = http_post(l->poll, call, body, ret_status, ret, reterr);
     if (e || (*ret_status != 200 && *ret_status != HEARTBEAT_STATUS_NEEDS_SEALED))
         return e;
     /* An older klammd that was restored has not asked, and its answer may bring revoked access back. */
     l->sends_sealed = !json_get_int(*ret, "heartbeat");
     return has_omitted && l->sends_sealed ? ERR_AGAIN : ERR_OK;
+}
+
+/* The keys must not displace an answer that the loop has not taken yet. */
+static void fetch_keys(struct link *l)
+{
+    json_auto_t *request = NULL, *answer = NULL;
+
+    pthread_mutex_lock(&l->lock);
+    request = l->given ? NULL : link_unlock_make_request(l->report ? l->report : l->last_report);
+    pthread_mutex_unlock(&l->lock);
+    if (!request)
+        return;
+    json_object_set_new(request, "installation", json_string(l->o.installation));
+    servers_tell(l->servers, request);
+    if (!post(l, l->poll, UNLOCK_PATH, request, &answer, NULL) && json_object_get(answer, "keys"))
+        give(l, json_incref(answer), false);
 }
 
 /* One poll. ERR_OK: `*ret` says what is wanted, or (`*ret_status`) that the node was removed. ERR_AGAIN: poll
@@ -443,6 +462,8 @@ static err_t poll_once(struct link *l, json_t *description, int64_t revision, js
         move_to_leader(l);
         return ERR_CLOSED;
     }
+    if (!e && json_get_bool(*ret, UNLOCK_OFFER))
+        fetch_keys(l);
     if (!e && *ret_status != AGENT_STATUS_REMOVED &&
         (*ret_status != 200 || !json_is_integer(json_object_get(*ret, "revision"))))
         e = why(reterr, ERR_INVALID, "klammd returned HTTP status %ld", *ret_status);

@@ -35,6 +35,8 @@ struct link_options {
     bool needs_identities;
     /* {revision, processes}, borrowed; on the loop's thread. */
     void (*wanted)(void *ctx, const json_t *wanted);
+    /* {keys, objectKeys} of api/agent/unlock.h; likewise. */
+    void (*keys)(void *ctx, const json_t *keys);
     /* The desired state is the same as before. Like `wanted`, it must lead to a call of link_report. */
     void (*unchanged)(void *ctx);
     /* klammd has given this node up for good, and says so: nothing is asked or reported from here on. */

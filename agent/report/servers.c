@@ -1,11 +1,15 @@
 #include "agent/report/servers.h"
 
 #include <pthread.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "api/agent/generation.h"
+#include "api/agent/leader.h"
+#include "common/clock.h"
 #include "common/fs.h"
+#include "common/json.h"
 #include "common/log.h"
 #include "common/mem.h"
 #include "common/utf8.h"
@@ -21,6 +25,9 @@ struct servers {
     json_t *told;         /* by klammd: the others, as it said them */
     char *generation;     /* the highest, or NULL: none was heard of */
     int64_t term;         /* the highest in that generation; not saved */
+    int64_t term_ms;      /* when it was last heard, by the monotonic clock */
+    char position[LEADER_POSITION_BYTES];
+    int64_t saved_revision; /* of the poll response whose position was saved */
 };
 
 static bool knows(const struct servers *s, struct str url)
@@ -87,12 +94,14 @@ static void load(struct servers *s)
     generation = generation_in(o);
     take_told(s, json_object_get(o, "urls"));
     s->generation = generation ? mem_strdup(generation) : NULL;
+    (void)snprintf(s->position, sizeof(s->position), "%s", json_get_text_or_empty(o, "position"));
     json_decref(o);
 }
 
 static void save(const struct servers *s)
 {
-    json_t *o = json_pack("{s:O*, s:s*}", "urls", s->told, "generation", s->generation);
+    json_t *o = json_pack("{s:O*, s:s*, s:s*}", "urls", s->told, "generation", s->generation, "position",
+                          *s->position ? s->position : NULL);
     char *text = json_dumps(o, JSON_INDENT(1));
     err_t e = fs_replace(fs_posix(), s->file, slice_make(text, strlen(text)), 0600);
 
@@ -196,6 +205,28 @@ static void change_urls(struct servers *s, const json_t *urls)
             s->at = i;
 }
 
+/* Returns whether to save it, which is worth a write only if the answer brings a change. */
+static bool take_position(struct servers *s, const json_t *answer)
+{
+    const char *position = json_get_text_or_empty(answer, "position");
+    int64_t revision = json_get_int(answer, "revision");
+    bool is_news = revision != s->saved_revision || json_object_get(answer, "revocations");
+
+    if (!*position || strlen(position) >= sizeof(s->position) || !json_object_get(answer, "revision"))
+        return false;
+    (void)snprintf(s->position, sizeof(s->position), "%s", position);
+    s->saved_revision = revision;
+    return is_news;
+}
+
+void servers_add_position(struct servers *s, json_t *poll)
+{
+    pthread_mutex_lock(&s->lock);
+    if (*s->position)
+        json_object_set_new(poll, "position", json_string(s->position));
+    pthread_mutex_unlock(&s->lock);
+}
+
 bool servers_heard(struct servers *s, const json_t *answer)
 {
     const char *generation = generation_in(answer);
@@ -206,12 +237,14 @@ bool servers_heard(struct servers *s, const json_t *answer)
 
     pthread_mutex_lock(&s->lock);
     known = generation_number(s->generation);
-    if (number == known && term && term < s->term) {
+    if (number == known && term && term < s->term && clock_mono_ms() - s->term_ms < LEADER_TERM_MS) {
         pthread_mutex_unlock(&s->lock);
         return false;
     }
-    if (number >= known && urls)
+    if (number >= known && urls) {
         s->term = term;
+        s->term_ms = clock_mono_ms();
+    }
     others = number >= known && json_array_size(urls) <= SERVERS_MAX && urls && !json_equal(urls, s->told);
     if (others)
         change_urls(s, urls);
@@ -220,7 +253,7 @@ bool servers_heard(struct servers *s, const json_t *answer)
         mem_free(s->generation);
         s->generation = mem_strdup(generation);
     }
-    if (others || news)
+    if ((number >= known && take_position(s, answer)) || others || news)
         save(s);
     pthread_mutex_unlock(&s->lock);
     return number >= known;
@@ -248,6 +281,7 @@ bool servers_follow_leader(struct servers *s, const json_t *hint)
     /* Only once per term, because this node may reach the leader only at another URL. */
     if (leader && term > s->term && add(s, str_of(leader))) {
         s->term = term;
+        s->term_ms = clock_mono_ms();
         for (unsigned i = 0; i < s->n; i++)
             if (strcmp(s->urls[i], leader) == 0)
                 s->at = i;

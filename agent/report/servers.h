@@ -48,6 +48,8 @@ bool servers_heard(struct servers *s, const json_t *answer);
 /* The rest is for replicated klammds (api/agent/leader.h). Returns the highest term, or 0 for a single
  * klammd. */
 int64_t servers_get_term(struct servers *s);
+/* Adds the position of the last poll response, if any has had one, to a poll. */
+void servers_add_position(struct servers *s, json_t *poll);
 /* Makes the leader that {leader, term} names the current server, if its term is new. Returns whether that
  * changed the current server. */
 bool servers_follow_leader(struct servers *s, const json_t *hint);

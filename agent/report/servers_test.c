@@ -140,6 +140,24 @@ static void a_former_leader_does_not_count(void **state)
     assert_int_equal(servers_get_term(s), 0);
 }
 
-TEST_MAIN(TEST(the_next_one_has_its_turn_once_a_failure), TEST(what_is_no_url_is_refused),
+static void the_position_of_the_last_instructions_survives_a_start(void **state)
+{
+    OWNED_MEM char *dir = test_dir();
+    struct servers *s = open_servers(dir, "https://a:1");
+    json_auto_t *poll = json_object();
+
+    (void)state;
+    assert_true(hear(s, "{\"urls\": [], \"term\": 5, \"revision\": 1, \"position\": \"seen\"}"));
+    assert_false(hear(s, "{\"urls\": [], \"term\": 4, \"revision\": 2, \"position\": \"deposed\"}"));
+    assert_true(hear(s, "{\"urls\": [], \"term\": 6, \"position\": \"not a poll\"}"));
+    servers_free(s);
+    s = open_servers(dir, "https://a:1");
+    servers_add_position(s, poll);
+    assert_string_equal(json_string_value(json_object_get(poll, "position")), "seen");
+    servers_free(s);
+}
+
+TEST_MAIN(TEST(the_position_of_the_last_instructions_survives_a_start),
+          TEST(the_next_one_has_its_turn_once_a_failure), TEST(what_is_no_url_is_refused),
           TEST(what_klammd_has_told_is_known_after_a_start),
           TEST(a_klammd_of_a_lower_generation_does_not_count), TEST(a_former_leader_does_not_count))

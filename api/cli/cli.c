@@ -106,6 +106,15 @@ static void warn_unconfirmed(const char *header)
             buf_text(&lines));
 }
 
+static void warn_stale(void)
+{
+    static bool has_warned;
+
+    if (!has_warned)
+        fputs("klamm: warning: this klammd has no leader, so its answers may be out of date\n", stderr);
+    has_warned = true;
+}
+
 err_t cli_find_klammd(struct cli *c, struct why *reterr)
 {
     static const char *const endpoints[] = { "KLAMM_ENDPOINT", "AWS_ENDPOINT_URL_KAFKA",
@@ -135,6 +144,7 @@ err_t cli_find_klammd(struct cli *c, struct why *reterr)
         return e;
     rest_client_dry(c->client, c->dry);
     rest_client_on_unconfirmed(c->client, warn_unconfirmed);
+    rest_client_on_stale(c->client, warn_stale);
     return ERR_OK;
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/aws/sigv4.h"
+#include "api/rest/stale.h"
 #include "api/rest/query_reply.h"
 #include "api/rest/unconfirmed.h"
 #include "api/rest/view.h"
@@ -22,6 +23,7 @@ struct rest_client {
     int64_t behind_ms; /* this clock, as an answer to a signature that was too old or too new has told */
     bool dry;
     void (*warn)(const char *header);
+    void (*warn_stale)(void);
 };
 
 /* One call's answer; the bytes are bounded before they are kept. */
@@ -29,7 +31,7 @@ struct answer {
     struct buf body, unconfirmed;
     char type[80];
     time_t date; /* -1: not told */
-    bool too_large;
+    bool too_large, is_stale;
 };
 
 static size_t take_body(char *p, size_t size, size_t n, void *user)
@@ -73,6 +75,8 @@ static size_t take_header(char *p, size_t size, size_t n, void *user)
 
     take_date(a, p, total);
     take_unconfirmed(a, p, total);
+    a->is_stale |=
+        total > strlen(STALE_HEADER) && strncasecmp(p, STALE_HEADER ":", sizeof(STALE_HEADER)) == 0;
     if (total < at || strncasecmp(p, name, at) != 0)
         return total;
     while (at < total && p[at] == ' ')
@@ -362,6 +366,8 @@ static err_t call(struct rest_client *c, const struct question *q, const json_t 
     }
     if (a.unconfirmed.n && c->warn)
         c->warn(buf_text(&a.unconfirmed));
+    if (!e && a.is_stale && c->warn_stale)
+        c->warn_stale();
     buf_done(&a.unconfirmed);
     again = e && learn_time(c, &a, reterr);
     curl_slist_free_all(headers);
@@ -378,6 +384,11 @@ const char *rest_client_endpoint(const struct rest_client *c)
 void rest_client_on_unconfirmed(struct rest_client *c, void (*warn)(const char *header))
 {
     c->warn = warn;
+}
+
+void rest_client_on_stale(struct rest_client *c, void (*warn)(void))
+{
+    c->warn_stale = warn;
 }
 
 void rest_client_dry(struct rest_client *c, bool dry)

@@ -51,6 +51,8 @@ void rest_client_dry(struct rest_client *c, bool dry);
 /* Calls `warn` for every response, of any service, that lists processes which have not confirmed a change of
  * access (unconfirmed.h). NULL turns that off. */
 void rest_client_on_unconfirmed(struct rest_client *c, void (*warn)(const char *header));
+/* Calls `warn` for every successful response that may be out of date (stale.h). */
+void rest_client_on_stale(struct rest_client *c, void (*warn)(void));
 
 /* `target` is path and query as on the request line; `body` may be NULL. On success `*ret` is the
  * answer, the caller's (json_decref); an empty answer is an empty object; `ret` may be NULL.

@@ -1,6 +1,7 @@
 #include "controlplane/admin/control_plane.h"
 
 #include "api/doctor/finding.h"
+#include "common/clock.h"
 #include "common/json.h"
 
 /* Three quarters of etcd's default quota, which the gateway does not report. */
@@ -8,6 +9,8 @@
 
 /* Leaves room for a daily schedule. The alert KlammBackupOld has the same limit. */
 enum { BACKUP_AGE_S_MAX = 26 * 3600 };
+
+enum { ROLLBACK_S = 7 * 86400 }; /* for how long doctor reports one */
 
 void rest_klamm_describe_control_plane(struct call *c)
 {
@@ -147,6 +150,18 @@ static void check_endpoint(const json_t *endpoint, bool is_etcd_working, json_t 
                     (long long)(bytes >> 20));
 }
 
+static void check_rollback(const json_t *rollback, json_t *findings)
+{
+    int64_t age_s = clock_wall_ms() / 1000 - json_get_int(rollback, "time");
+    OWNED_MEM char *span = finding_span(age_s > 0 ? age_s * 1000 : 0);
+
+    if (rollback && age_s < ROLLBACK_S)
+        finding_add(findings, FINDING_WARNING, "control-plane", "klammd",
+                    "klammd continues from older data, and noticed that %s ago: %s\n"
+                    "Repeat the lost changes, as after a restore (docs/guides/backup.md).",
+                    span, json_get_text_or_empty(rollback, "reason"));
+}
+
 void control_plane_add_findings(const json_t *status, json_t *findings)
 {
     const json_t *members = json_object_get(status, "members"), *leader = NULL, *item;
@@ -174,6 +189,7 @@ void control_plane_add_findings(const json_t *status, json_t *findings)
         check_member(item, leader, is_etcd_working, findings);
     json_array_foreach (endpoints, i, item)
         check_endpoint(item, is_etcd_working, findings);
+    check_rollback(json_object_get(status, "rollback"), findings);
 }
 
 /* `of` is the status or one of its members. Returns whether it has a recent backup. */

@@ -89,7 +89,7 @@ static err_t edit_config(struct restore *r, struct why *reterr)
     }
     if (e)
         return why(reterr, e, "%s: %s", o->config_file, fs_error_text(e));
-    e = config_edit(&r->edited, "etcd", NULL, reterr);
+    e = config_edit_leave_etcd(&r->edited, !o->listen, reterr);
     return e || !o->listen ? e : config_edit_listeners(&r->edited, o->listen, reterr);
 }
 

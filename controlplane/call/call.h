@@ -47,6 +47,7 @@ struct call {
     json_t *body;                 /* an object, empty when the request had no body */
     const struct aws_operation *operation; /* NULL: none was found */
     const char *action;           /* its name in the request, also if klamm lacks it; may be NULL */
+    bool is_stale;                /* the store may be out of date (rest/stale.h) */
     bool dry;                     /* only the plan is asked for (dry.h) */
     struct store *fork;           /* what a dry call changes in place of the store; NULL: none */
 

@@ -25,6 +25,7 @@ struct aws_operation {
     const char *method, *pattern; /* REST-JSON only: "GET", "/v1/clusters/{}" */
     const char *note;    /* for the manual: the purpose of klamm's own operation, or an AWS one's limits */
     const void *context; /* for a handler that serves several operations */
+    bool discloses;      /* a read that returns secrets or credentials (rest/stale.h) */
 };
 
 /* The entries of a table. The arguments after the name are `handle` and the members that follow it. */

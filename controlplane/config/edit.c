@@ -193,6 +193,28 @@ err_t config_edit_listeners(struct buf *text, const char *listen, struct why *re
     return e;
 }
 
+err_t config_edit_leave_etcd(struct buf *text, bool keeps_address, struct why *reterr)
+{
+    json_auto_t *root = NULL;
+    json_t *address, *old, *names;
+    err_t e = yaml_parse(buf_slice(text), &root, reterr);
+
+    if (!e)
+        e = config_edit(text, "etcd", NULL, reterr);
+    address = json_object_get(json_object_get(root, "etcd"), "address");
+    if (e || !keeps_address || !address)
+        return e;
+    old = json_object_get(root, "names");
+    names = json_pack("[O]", address);
+    for (size_t i = 0; i < (json_is_string(old) ? 1 : json_array_size(old)); i++) {
+        json_t *name = json_is_string(old) ? old : json_array_get(old, i);
+
+        if (!json_equal(name, address))
+            json_array_append(names, name);
+    }
+    return config_edit(text, "names", names, reterr);
+}
+
 err_t config_check_listener(const struct address *a, struct why *reterr)
 {
     const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_PASSIVE, .ai_socktype = SOCK_STREAM };

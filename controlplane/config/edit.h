@@ -18,6 +18,10 @@ err_t config_edit_member(struct buf *text, const char *section, const char *key,
  * agents get the next. */
 err_t config_edit_listeners(struct buf *text, const char *listen, struct why *reterr);
 
+/* Removes the etcd section. With `keeps_address`, etcd.address becomes the first of `names`, so that agents
+ * can still call this klammd by it. */
+err_t config_edit_leave_etcd(struct buf *text, bool keeps_address, struct why *reterr);
+
 /* ERR_INVALID: the address is not one of this machine, or its port is taken. */
 err_t config_check_listener(const struct address *a, struct why *reterr);
 

@@ -130,6 +130,8 @@ err_t etcd_config_read(struct etcd_config *ret, const json_t *section, const cha
     *ret = (struct etcd_config){ 0 };
     if (!e)
         e = read_lease(ret, settings_get_value(section, "etcd.", "lease"), reterr);
+    if (!e)
+        e = settings_get_flag(section, "etcd.", "strict_unlock", &ret->has_strict_unlock, reterr);
     if (e || !section)
         return e;
     e = read_texts(ret, section, config_path, reterr);

@@ -18,6 +18,7 @@ struct etcd_config {
     char *name;    /* of this klammd */
     char *address; /* at which agents and the other klammds reach it; NULL: its listeners' addresses */
     int64_t lease_s;
+    bool has_strict_unlock;
 };
 
 /* `section` may be NULL. Call etcd_config_done even after a failure. */

@@ -146,3 +146,27 @@ char **names_free(char **names)
     mem_free(names);
     return NULL;
 }
+
+static void add_url(struct config *c, const char *host)
+{
+    char *url = mem_printf("https://%s:%u", host, c->agents.port);
+    bool is_wanted = c->urls_n < CONFIG_URLS_MAX && !strpbrk(host, "*:");
+
+    for (unsigned i = 0; i < c->urls_n; i++)
+        is_wanted &= strcmp(c->urls[i], url) != 0;
+    if (is_wanted)
+        c->urls[c->urls_n++] = url;
+    else
+        mem_free(url);
+}
+
+void names_add_own_urls(struct config *c)
+{
+    char **addresses = names_of_listener(&c->agents);
+
+    if (c->names_n)
+        add_url(c, c->names[0]);
+    for (char **address = addresses; *address; address++)
+        add_url(c, *address);
+    names_free(addresses);
+}

@@ -21,4 +21,7 @@ char **names_free(char **names);
  * of which there is one at least. Free by names_free. */
 char **names_of_listener(const struct address *a);
 
+/* Adds the URLs of this klammd's own listener to those that agents are given. */
+void names_add_own_urls(struct config *c);
+
 #endif

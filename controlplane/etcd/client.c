@@ -354,11 +354,16 @@ err_t etcd_stream_endpoint(struct etcd *e, unsigned endpoint, const char *path,
     return result == ERR_TIMEOUT ? ERR_UNREACHABLE : result;
 }
 
-int64_t etcd_get_date_ms(const struct etcd *e)
+int64_t etcd_read_date_ms(void *curl)
 {
     struct curl_header *date = NULL;
     time_t s =
-        curl_easy_header(e->curl, "Date", 0, CURLH_HEADER, -1, &date) ? -1 : curl_getdate(date->value, NULL);
+        curl_easy_header(curl, "Date", 0, CURLH_HEADER, -1, &date) ? -1 : curl_getdate(date->value, NULL);
 
     return s > 0 ? (int64_t)s * 1000 : 0;
+}
+
+int64_t etcd_get_date_ms(const struct etcd *e)
+{
+    return etcd_read_date_ms(e->curl);
 }

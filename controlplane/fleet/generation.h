@@ -8,12 +8,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "controlplane/store/replica.h"
 #include "controlplane/store/seal.h"
 #include "controlplane/store/store.h"
 
-/* Adds that of `s`, when it has one, to what an agent is told. */
+/* Adds that of `s`, when it has one, to what an agent is told; and a leader's position. */
 void generation_say(const struct store *s, const uint8_t key[SEAL_KEY_BYTES], json_t *to);
 /* Of what an agent says: true when there is a newer klammd, which is kept. */
 bool generation_is_old(struct store *s, const uint8_t key[SEAL_KEY_BYTES], const json_t *from);
+/* Reads the position that an agent returns (api/agent/leader.h). Returns false if it is absent or forged. */
+bool generation_read_position(const uint8_t key[SEAL_KEY_BYTES], const json_t *from,
+                              struct replica_point *ret);
 
 #endif

@@ -20,13 +20,13 @@ static struct control make_control(void)
                        .config = "x",
                        .schema = 17,
                        .lease = 2,
-                       .sequence = 8 },
+                       .point.sequence = 8 },
                      { .name = "c",
                        .agents_url = "url-c",
                        .config = "x",
                        .schema = 18,
                        .lease = 3,
-                       .sequence = 9 } },
+                       .point.sequence = 9 } },
         .members_n = 3,
     };
 }
@@ -52,12 +52,11 @@ static void a_newer_leader_locks_older_klammds_out(void **state)
 
     (void)state;
     c.leader_created = 20;
-    head = election_take_over(&c, &c.members[2], 1); /* its clock is behind */
+    head = election_take_over(&c, &c.members[2]);
     assert_int_equal(head.term, 6);
     assert_int_equal(head.fence, 20);
     assert_int_equal(head.position.sequence, 10);
     assert_int_equal(election_check_data(&head, "ours", 17, NULL), ERR_UNSUPPORTED);
-    assert_int_equal(election_take_over(&c, &c.members[2], 1000).term, 1000);
 }
 
 static void a_new_configuration_needs_a_majority(void **state)
@@ -107,8 +106,44 @@ static void a_handover_is_reserved_for_a_successor_that_runs(void **state)
     c.successor[0] = 'b';
     assert_true(election_should_campaign(&c, "b"));
     assert_false(election_should_campaign(&c, "a"));
-    c.members[1].lease = 0;
+    c.members[1].problem.text[0] = '!';
     assert_true(election_should_campaign(&c, "a"));
+    c.members[1] = (struct control_member){ .name = "b" };
+    assert_true(election_should_campaign(&c, "a"));
+}
+
+static void witnesses_get_time_unless_none_can_exist(void **state)
+{
+    struct control c = make_control();
+
+    (void)state;
+    assert_true(election_get_delay_ms(&c, "b", 1000) > election_get_delay_ms(&c, "b", 0));
+    assert_true(election_get_delay_ms(&c, "b", 0) > 0);
+    c.successor[0] = 'b';
+    assert_int_equal(election_get_delay_ms(&c, "b", 0), 0);
+    c.members_n = 1;
+    assert_int_equal(election_get_delay_ms(&c, "a", 0), 0);
+    assert_true(election_get_delay_ms(&c, "new", 0) > 0);
+}
+
+static void a_removed_klammd_is_known_by_its_id(void **state)
+{
+    struct control c = make_control();
+
+    (void)state;
+    control_add_names(&c.removed, "1f b");
+    assert_true(election_was_removed(&c, &(struct control_member){ .name = "renamed", .id = "1f" }));
+    assert_false(election_was_removed(&c, &(struct control_member){ .name = "renamed", .id = "1" }));
+    assert_false(election_was_removed(&c, &(struct control_member){ .name = "b", .id = "b" }));
+    c.members[1].id[0] = '2'; /* its replacement */
+    assert_true(election_was_removed(&c, &(struct control_member){ .name = "b", .id = "b" }));
+    for (int i = 0; i < 200; i++) {
+        OWNED_MEM char *id = mem_printf("id%d", i);
+
+        control_add_names(&c.removed, id);
+    }
+    assert_true(control_has_name(&c.removed, str_of("id199")));
+    assert_false(control_has_name(&c.removed, str_of("1f")));
 }
 
 static void requests_wait_only_while_a_leader_is_to_be_expected(void **state)
@@ -129,4 +164,5 @@ static void requests_wait_only_while_a_leader_is_to_be_expected(void **state)
 TEST_MAIN(TEST(only_data_that_it_understands_is_copied), TEST(a_newer_leader_locks_older_klammds_out),
           TEST(a_new_configuration_needs_a_majority), TEST(a_name_belongs_to_one_running_klammd),
           TEST(a_handover_is_reserved_for_a_successor_that_runs),
+          TEST(witnesses_get_time_unless_none_can_exist), TEST(a_removed_klammd_is_known_by_its_id),
           TEST(requests_wait_only_while_a_leader_is_to_be_expected))

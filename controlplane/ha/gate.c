@@ -3,7 +3,10 @@
 #include <sys/eventfd.h>
 
 #include "api/agent/leader.h"
+#include "api/agent/unlock.h"
 #include "common/clock.h"
+#include "controlplane/ha/attendance.h"
+#include "controlplane/ha/fitness.h"
 #include "controlplane/ha/forward.h"
 #include "controlplane/ha/restart.h"
 
@@ -51,6 +54,8 @@ struct gate {
     int64_t watched_term, watches_checked_ms;
     int64_t last_leader_failed_ms, restart_due_ms;
     int64_t first_read_ms; /* the arrival of the first read while stranded; 0: none has arrived */
+    struct attendance agents; /* in the current term */
+    int64_t agents_term, agents_counted_ms, agents_n;
 };
 
 static void release(struct held *h)
@@ -81,7 +86,10 @@ static void serve_locally(struct gate *g, struct http_request *r, enum kind kind
         g->o.serve_api(g->o.ctx, r);
         return;
     }
-    http_guard_reply(r, may_command_agents, g->o.member, FORWARD_STATUS_MISDIRECTED);
+    if (r->peer)
+        attendance_note(&g->agents, r->peer, clock_mono_ms());
+    if (!str_is(r->path, UNLOCK_PATH))
+        http_guard_reply(r, may_command_agents, g->o.member, FORWARD_STATUS_MISDIRECTED);
     g->o.serve_agent(g->o.ctx, r);
 }
 
@@ -103,13 +111,19 @@ static void name_leader(struct gate *g, struct http_request *r, int status)
                               (json_int_t)(leader ? c->head.term : 0)));
 }
 
+static bool offers_keys(const struct gate *g)
+{
+    return g->view.route == ROUTE_STRANDED && g->has_services && !g->o.config->etcd.has_strict_unlock;
+}
+
 static void refuse_held(struct held *h, int status, const char *message)
 {
     http_answer_header(h->request, REPLICATED_HEADER, "true");
     if (h->kind == KIND_API)
         h->gate->o.refuse(h->request, status, message);
     else
-        http_reply_json(h->request, status, "ServiceUnavailable", json_pack("{s:s}", "message", message));
+        http_reply_json(h->request, status, "ServiceUnavailable",
+                        json_pack("{s:s, s:b}", "message", message, UNLOCK_OFFER, offers_keys(h->gate)));
     release(h);
 }
 
@@ -164,6 +178,8 @@ static void route_stranded(struct held *h, int64_t now_ms)
     if (h->kind != KIND_AGENT && last && strcmp(last->name, g->o.config->etcd.name) != 0 &&
         now_ms - g->last_leader_failed_ms >= LAST_LEADER_MS)
         forward_held(h, last);
+    else if (str_is(h->request->path, UNLOCK_PATH) && h->kind == KIND_AGENT && offers_keys(g))
+        serve_held(h);
     else if (h->kind != KIND_API || !g->has_services)
         refuse_held(h, 503, g->view.trouble.text);
     else if (h->is_change || may_read_copy(h, now_ms))
@@ -179,6 +195,8 @@ static void route_held(struct held *h, int64_t now_ms)
     if (route == ROUTE_SERVE) {
         serve_held(h);
     } else if ((h->is_forwarded && !is_elected) || (h->kind == KIND_AGENT && route == ROUTE_FORWARD)) {
+        if (h->kind == KIND_AGENT && str_is(h->request->path, "/agent/v1/poll"))
+            attendance_note(&g->agents, h->request->peer, now_ms);
         name_leader(g, h->request, FORWARD_STATUS_MISDIRECTED);
         release(h);
     } else if (route == ROUTE_STRANDED) {
@@ -246,6 +264,22 @@ static void refresh_view(struct gate *g)
         g->first_read_ms = 0;
 }
 
+/* An agent that is referred to the leader again and again cannot reach it. */
+static void report_progress(struct gate *g, int64_t now_ms)
+{
+    int64_t span_ms = g->view.role == MEMBER_STANDBY ? fitness_get_patience_ms(&g->o.config->etcd) : 0;
+
+    if (g->agents_term != g->view.control.head.term) {
+        attendance_done(&g->agents);
+        g->agents_term = g->view.control.head.term;
+    }
+    if (now_ms - g->agents_counted_ms >= 1000) {
+        g->agents_n = attendance_count(&g->agents, span_ms, now_ms);
+        g->agents_counted_ms = now_ms;
+    }
+    member_note_progress(g->o.member, g->agents_n);
+}
+
 static void reconsider(evutil_socket_t fd, short what, void *ctx)
 {
     struct gate *g = ctx;
@@ -256,6 +290,7 @@ static void reconsider(evutil_socket_t fd, short what, void *ctx)
         (void)eventfd_read(fd, &ignored);
     refresh_view(g);
     now_ms = clock_mono_ms();
+    report_progress(g, now_ms);
     answer_watches(g, now_ms);
     list_each(link, &g->held) {
         struct held *h = list_item(link, struct held, link);
@@ -304,12 +339,21 @@ static void handle_request(struct gate *g, struct http_request *r, enum kind kin
         route_held(h, h->since_ms);
 }
 
+static const char *explain_unready(const struct gate *g)
+{
+    return g->view.route == ROUTE_FORWARD ? "This klammd cannot reach the leader." : g->view.trouble.text;
+}
+
 void gate_handle_api(struct http_request *r)
 {
+    struct gate *g = r->ctx;
+
     if (str_is(r->method, "GET") && str_is(r->path, "/health"))
         http_reply_json(r, 200, NULL, json_pack("{s:s}", "status", "ok"));
+    else if (str_is(r->method, "GET") && str_is(r->path, "/ready") && !member_is_serving(g->o.member))
+        g->o.answer_readiness(r, g->view.is_ready ? NULL : explain_unready(g));
     else
-        handle_request(r->ctx, r, KIND_API);
+        handle_request(g, r, KIND_API);
 }
 
 static void hold_watch(struct gate *g, struct http_request *r)
@@ -364,6 +408,7 @@ struct gate *gate_free(struct gate *g)
     event_free(g->changed);
     event_free(g->tick);
     forwarder_free(g->forwarder);
+    attendance_done(&g->agents);
     mem_free(g);
     return NULL;
 }

@@ -4,6 +4,8 @@
  * an election requests wait. If no leader is in sight, reads are answered from the local copy, but not during
  * the first seconds in which reads arrive: a klammd whose network has just returned must find the leader.
  *
+ * Such a klammd also hands agents the keys of their volumes (api/agent/unlock.h).
+ *
  * A forwarded change is sent again only if it certainly had no effect. Otherwise its caller is informed that
  * the outcome is unknown, with a status after which the AWS SDKs retry (rest/receipt.h). */
 #ifndef KLAMM_CONTROLPLANE_HA_GATE_H
@@ -28,6 +30,8 @@ struct gate_options {
     bool (*is_change)(const struct http_request *r);
     /* Replies with an error in the protocol of the service that `r` is for. */
     void (*refuse)(struct http_request *r, int status, const char *message);
+    /* Responds to GET /ready. `trouble` is NULL if it is ready. */
+    void (*answer_readiness)(struct http_request *r, const char *trouble);
     void *ctx;
 };
 

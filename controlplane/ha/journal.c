@@ -5,6 +5,7 @@
 #include "common/log.h"
 #include "common/map.h"
 #include "common/rng.h"
+#include "controlplane/ha/lineage.h"
 #include "controlplane/ha/records.h"
 #include "controlplane/store/migrate.h"
 
@@ -29,8 +30,7 @@ void journal_digest(const struct journal *j, struct str text, char ret[CONTROL_D
     print_digest(j->naming_key, text, ret);
 }
 
-/* Positive, and exact as a JSON number in any reader. */
-static int64_t make_id(void)
+int64_t journal_make_id(void)
 {
     uint64_t bits;
 
@@ -118,14 +118,15 @@ static void delete_other_datasets(struct etcd_txn *t, int64_t dataset)
     etcd_delete(t, after, "data0");
 }
 
-err_t journal_import(struct journal *j, const struct control *c, struct tables *from,
-                     struct replica_position *ret, struct why *reterr)
+static err_t write_dataset(struct journal *j, const struct control *c, struct replica *from,
+                           const struct control_head *head, struct why *reterr)
 {
     OWNED_RECORD_WRITER w = {
         j->etcd, j->key, { CONTROL_LEADER, 0 }, { CONTROL_HEAD, c->head.modified }, { 0 }
     };
-    struct control_head head = { .position = { make_id(), 0, make_id() }, .schema = store_schema_version() };
-    struct import i = { j, &w, head.position.dataset };
+    OWNED_MEM char *stored_removals = replica_read_shared(from, SHARED_REMOVED);
+    struct import i = { j, &w, head->position.dataset };
+    struct control_names removed = c->removed;
     struct control after;
     err_t e = record_make_room(&w, 2, 0, reterr);
 
@@ -134,16 +135,18 @@ err_t journal_import(struct journal *j, const struct control *c, struct tables *
     if (!e)
         e = record_flush(&w, reterr);
     if (!e)
-        e = tables_read_all(from, import_row, &i, reterr);
+        e = tables_read_all(replica_get_tables(from), import_row, &i, reterr);
     if (!e)
         e = record_flush(&w, reterr);
     if (!e)
-        e = record_make_room(&w, 5, 0, reterr);
+        e = record_make_room(&w, 7, 0, reterr);
     if (e)
         return e;
-    memcpy(head.installation, j->installation, sizeof(head.installation));
-    put_checkpoint(&w.txn, head.position.dataset, head.position.sequence, head.log_bytes);
-    control_put_head(&w.txn, &head);
+    put_checkpoint(&w.txn, i.dataset, head->position.sequence, head->log_bytes);
+    control_put_head(&w.txn, head);
+    control_put_terms(&w.txn, c, head, replica_get_point(from).term_id);
+    control_add_names(&removed, stored_removals ? stored_removals : "");
+    control_put_removed(&w.txn, &removed);
     delete_other_datasets(&w.txn, i.dataset);
     etcd_delete_prefix(&w.txn, CONTROL_MEMBERS);
     e = record_flush(&w, reterr);
@@ -151,7 +154,35 @@ err_t journal_import(struct journal *j, const struct control *c, struct tables *
     if (e == ERR_NOT_LEADER && !control_read(j->etcd, clock_mono_ms() + RECORD_TIMEOUT_MS, &after, NULL) &&
         after.head.position.dataset == i.dataset)
         e = ERR_OK;
-    *ret = head.position;
+    return e;
+}
+
+/* No copy can prove that it is the newest, so only a single klammd's database keeps its generation. */
+err_t journal_import(struct journal *j, const struct control *c, struct replica *r, struct why *reterr)
+{
+    struct replica_point highest = lineage_find_highest(c);
+    int64_t own_term = replica_get_point(r).term;
+    struct control_head head = { .position = { journal_make_id(), 0, journal_make_id() },
+                                 .term = (own_term > highest.term ? own_term : highest.term) + 1,
+                                 .cluster = c->cluster,
+                                 .schema = store_schema_version() };
+    bool may_go_back = replica_get_position(r).dataset || (c->head.fence && !c->head.is_retired);
+    err_t e = replica_begin(r, reterr);
+
+    if (e)
+        return e;
+    e = replica_begin_term(r, head.term, journal_make_id(), reterr);
+    if (!e)
+        e = replica_delete_shared(r, SHARED_ROLLBACK, reterr); /* the operator has now decided */
+    if (!e && may_go_back)
+        e = replica_begin_generation(r, clock_wall_ms(), highest.generation, reterr);
+    head.generation = replica_get_point(r).generation;
+    memcpy(head.installation, j->installation, sizeof(head.installation));
+    if (!e)
+        e = write_dataset(j, c, r, &head, reterr);
+    if (!e)
+        return replica_commit(r, &head.position, reterr);
+    replica_roll_back(r);
     return e;
 }
 
@@ -173,7 +204,7 @@ err_t journal_commit(struct journal *j, struct control_head *head, struct slice 
     err_t e;
 
     next.position.sequence++;
-    next.position.commit = make_id();
+    next.position.commit = journal_make_id();
     next.log_bytes += (int64_t)changes.n;
     buf_put_be64(&plain, (uint64_t)head->position.commit);
     buf_put_be64(&plain, (uint64_t)next.position.commit);
@@ -206,8 +237,8 @@ struct log_reader {
 static err_t refuse_divergence(struct why *reterr)
 {
     return why(reterr, ERR_CONFLICT,
-               "its database has commits that etcd lacks, as after a restore of etcd; to continue from this "
-               "database, stop the other klammds and run `klammd etcd convert --replace` here");
+               "its database has commits that etcd lacks, as after a restore of etcd; run `klammd etcd "
+               "convert --replace` on the klammd whose data you want to keep");
 }
 
 static err_t read_commit(void *ctx, const struct record *r, struct why *reterr)
@@ -292,29 +323,45 @@ static err_t load_rows(struct journal *j, const struct control *c, struct tables
     return read_log(j, log, c->revision, reterr);
 }
 
+static err_t apply_commits(struct journal *j, const struct control *c, struct replica *r, bool loads_rows,
+                           struct why *reterr)
+{
+    struct log_reader log = { replica_get_position(r), c->head.position.sequence, apply_changes,
+                              replica_get_tables(r) };
+    err_t e = replica_begin(r, reterr);
+
+    if (e)
+        return e;
+    e = loads_rows ? load_rows(j, c, replica_get_tables(r), &log, reterr)
+                   : read_log(j, &log, c->revision, reterr);
+    if (!e)
+        return replica_commit(r, &c->head.position, reterr);
+    replica_roll_back(r);
+    return e;
+}
+
 err_t journal_catch_up(struct journal *j, const struct control *c, struct replica *r, const char *copy_path,
                        struct why *reterr)
 {
-    const struct replica_position *head = &c->head.position;
-    struct log_reader log = { replica_get_position(r), head->sequence, apply_changes, replica_get_tables(r) };
-    bool is_same_dataset = log.at.dataset == head->dataset;
-    err_t e = ERR_OK;
+    struct replica_position at = replica_get_position(r);
+    bool is_same_dataset = at.dataset == c->head.position.dataset;
+    enum lineage_verdict verdict;
+    struct replica_point point;
+    err_t e;
 
-    if (is_same_dataset && log.at.sequence >= head->sequence)
-        return log.at.commit == head->commit ? ERR_OK : refuse_divergence(reterr);
-    if (!is_same_dataset && log.at.dataset != REPLICA_EMPTY)
-        e = replica_save_copy(r, copy_path, reterr);
-    if (!e)
-        e = replica_begin(r, reterr);
-    if (e)
+    if (is_same_dataset && at.sequence >= c->head.position.sequence)
+        return at.commit == c->head.position.commit ? ERR_OK : refuse_divergence(reterr);
+    point = replica_get_point(r);
+    verdict = lineage_judge_copy(c, at.dataset, &point);
+    if (verdict == LINEAGE_LOST)
+        return refuse_divergence(reterr);
+    e = is_same_dataset ? apply_commits(j, c, r, false, reterr) : ERR_OUT_OF_RANGE;
+    if (e != ERR_OUT_OF_RANGE)
         return e;
-    e = is_same_dataset ? read_log(j, &log, c->revision, reterr) : ERR_OUT_OF_RANGE;
-    if (e == ERR_OUT_OF_RANGE)
-        e = load_rows(j, c, replica_get_tables(r), &log, reterr);
-    if (!e)
-        return replica_commit(r, head, reterr);
-    replica_roll_back(r);
-    return e;
+    e = verdict == LINEAGE_INCLUDED ? ERR_OK : replica_save_copy(r, copy_path, reterr);
+    if (!e && verdict != LINEAGE_INCLUDED)
+        log_event(LOG_WARN, "database_replaced", "copy=%s", copy_path);
+    return e ? e : apply_commits(j, c, r, true, reterr);
 }
 
 /* --- checkpoints --- */

@@ -29,18 +29,22 @@ void journal_init(struct journal *j, struct etcd *e, const uint8_t sealing_key[S
 /* A digest of `text` that reveals nothing without the installation's key. */
 void journal_digest(const struct journal *j, struct str text, char ret[CONTROL_DIGEST_BYTES]);
 
-/* Copies every row into a new dataset, makes it the head in place of `c`'s, and deletes all others. It fails
- * with ERR_NOT_LEADER if the head has changed or a leader has appeared. */
-err_t journal_import(struct journal *j, const struct control *c, struct tables *from,
-                     struct replica_position *ret, struct why *reterr);
+/* Returns a random ID that is positive, and exact as a JSON number in any reader. */
+int64_t journal_make_id(void);
+
+/* Copies every row into a new dataset, makes it the head in place of `c`'s, deletes all others, and moves `r`
+ * to it. The import begins a new generation, unless `r` belongs to a single klammd and etcd has no live data.
+ * It fails with ERR_NOT_LEADER if the head has changed or a leader has appeared. */
+err_t journal_import(struct journal *j, const struct control *c, struct replica *r, struct why *reterr);
 
 /* Commits `changes`, and advances `head`. After any error except ERR_NOT_LEADER and ERR_NO_SPACE, the outcome
  * is unknown. */
 err_t journal_commit(struct journal *j, struct control_head *head, struct slice changes, struct why *reterr);
 
 /* Brings `r` to the head of `c`, by the log or, if that is not enough, by loading the rows. The file always
- * holds the state after some commit. `copy_path`: where to keep the file's content before another dataset
- * replaces it. ERR_CONFLICT: the file has commits that etcd lacks, and is left alone. */
+ * holds the state after some commit. Unless the head is known to continue from the file's content, that is
+ * saved at `copy_path` before it is replaced. ERR_CONFLICT: the file has commits that etcd lacks, and is left
+ * alone. */
 err_t journal_catch_up(struct journal *j, const struct control *c, struct replica *r, const char *copy_path,
                        struct why *reterr);
 

@@ -12,6 +12,8 @@ enum { RENEWALS_PER_PERIOD = 6, MARGIN_MS = 100, NAP_MS = 50, REVOKE_MS = 1000 }
 struct lease {
     struct etcd *etcd;
     int64_t period_ms;
+    lease_check_fn check;
+    void *ctx;
     pthread_t thread;
     atomic_bool stop;
     pthread_mutex_t lock; /* guards the rest */
@@ -76,9 +78,11 @@ static err_t renew_or_grant(struct lease *l)
     int64_t sent_ms = read_clock_ms(), left_ms = l->until_ms - sent_ms, id = l->id;
     int64_t deadline_ms = clock_mono_ms() + (left_ms > 0 ? left_ms : l->period_ms);
     struct why reason = { "" };
-    err_t e = id ? etcd_renew_lease(l->etcd, id, deadline_ms, &reason)
-                 : etcd_grant_lease(l->etcd, l->period_ms / 1000, deadline_ms, &id, &reason);
+    err_t e = l->check(l->ctx, &reason);
 
+    if (!e)
+        e = id ? etcd_renew_lease(l->etcd, id, deadline_ms, &reason)
+               : etcd_grant_lease(l->etcd, l->period_ms / 1000, deadline_ms, &id, &reason);
     pthread_mutex_lock(&l->lock);
     l->failure = reason;
     if (!e) {
@@ -112,11 +116,14 @@ static void *keep_alive(void *ctx)
     return NULL;
 }
 
-err_t lease_start(const struct etcd_config *config, struct lease **ret, struct why *reterr)
+err_t lease_start(const struct etcd_config *config, lease_check_fn check, void *ctx, struct lease **ret,
+                  struct why *reterr)
 {
     struct lease *l = mem_new(struct lease);
 
     l->etcd = etcd_new(config);
+    l->check = check;
+    l->ctx = ctx;
     l->period_ms = config->lease_s * 1000;
     etcd_stop_on(l->etcd, &l->stop);
     pthread_mutex_init(&l->lock, NULL);

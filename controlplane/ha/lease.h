@@ -9,8 +9,12 @@
 
 struct lease;
 
+/* Runs on the lease's thread before each renewal, which its error prevents. It must not block. */
+typedef err_t (*lease_check_fn)(void *ctx, struct why *reterr);
+
 /* `config` is kept. A lease that is lost is replaced, unless it has been pinned. */
-err_t lease_start(const struct etcd_config *config, struct lease **ret, struct why *reterr);
+err_t lease_start(const struct etcd_config *config, lease_check_fn check, void *ctx, struct lease **ret,
+                  struct why *reterr);
 /* Revokes the lease. NULL is accepted. */
 struct lease *lease_stop(struct lease *l);
 

@@ -25,11 +25,13 @@ struct member_view {
     enum member_role role;
     enum election_route route;
     struct control control; /* as last read */
+    bool is_ready;          /* it is connected to a leader, or expects one soon */
     bool has_data;          /* the database holds some state of the installation */
     struct why trouble;     /* for ROUTE_STRANDED: a sentence that says why there is no leader */
 };
 
-/* Opens the database. `config` is kept. ERR_CONFLICT: the database belongs to a single klammd. */
+/* Opens the database, or sets it aside if it is damaged. `config` is kept. ERR_CONFLICT: the database belongs
+ * to a single klammd. */
 err_t member_new(const struct config *config, const uint8_t sealing_key[SEAL_KEY_BYTES], struct member **ret,
                  struct why *reterr);
 err_t member_start(struct member *m, struct why *reterr);
@@ -41,11 +43,20 @@ int member_get_fd(const struct member *m);
 void member_get_view(struct member *m, struct member_view *ret);
 /* Whether it leads and holds its lease at this moment. */
 bool member_is_serving(struct member *m);
+/* Call this several times a second: the lease is renewed only while the main loop makes progress. `agents`
+ * is, for a leader, the number of agents that have reached it recently; for a standby, the number that keep
+ * coming to it. */
+void member_note_progress(struct member *m, int64_t agents);
 /* Returns SHARED_AUTHORITY if a standby has received a new one since the last call; the caller frees it. */
 char *member_take_authority(struct member *m);
 
 /* For MEMBER_ELECTED. `s` must be freed before `m`. */
 err_t member_lead(struct member *m, struct store *s, struct why *reterr);
+/* For the leader. Fails if a klammd, or the agent that presents `seen` (NULL: none), knows of commits that
+ * etcd has lost. The caller must then begin a new generation, and restart. */
+err_t member_check_history(struct member *m, const struct replica_point *seen, struct why *reterr);
+/* For the leader. Keeps the store's copy of the removed klammds complete. Fails as store_commit does. */
+err_t member_store_removals(struct member *m, struct why *reterr);
 /* Hands over to the standby `name`, or with NULL to the most current one, and returns its name. Errors are
  * those of election_choose_successor. With `is_dry`, nothing happens. */
 err_t member_hand_over(struct member *m, const char *name, bool is_dry, char ret[ETCD_NAME_MAX + 1],

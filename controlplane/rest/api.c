@@ -17,6 +17,7 @@
 #include "controlplane/rest/dry.h"
 #include "controlplane/rest/receipt.h"
 #include "controlplane/rest/services.h"
+#include "controlplane/rest/stale.h"
 #include "controlplane/rest/unconfirmed.h"
 #include "controlplane/rest/unsupported.h"
 
@@ -143,6 +144,8 @@ static void record_result(struct http_request *r, struct call *c)
 {
     if (call_refused(c) && c->service->adapt_error)
         c->service->adapt_error(c);
+    if (c->is_stale)
+        stale_revise_refusal(c);
     audit_call(c->config->audit_log, r, c);
     log_event(call_refused(c) ? LOG_WARN : LOG_DEBUG, "rest_call",
               "method=%.*s path=%.*s status=%d error=%s", STR_ARG(r->method), STR_ARG(r->path),
@@ -371,12 +374,25 @@ static void handle_request(struct http_request *r, const struct object_check_res
     bool has_changed;
     OWNED_ARENA arena = { 0 };
     struct call c = {
-        .store = api->store, .config = api->config, .fleet = api->fleet, .arena = &arena,
-        .metrics = api->metrics, .logs = api->logs, .alarms = api->alarms, .member = api->member,
-        .now_ms = clock_wall_ms(), .query = r->query, .status = 200,
-        .source_ip = http_address(r), .secure = http_is_secure(r),
-        .user_agent = http_header(r, "User-Agent"), .referer = http_header(r, "Referer"),
-        .view = http_header(r, VIEW_HEADER), .object_checked = object_checked, .has_waited = has_waited,
+        .store = api->store,
+        .config = api->config,
+        .fleet = api->fleet,
+        .arena = &arena,
+        .metrics = api->metrics,
+        .logs = api->logs,
+        .alarms = api->alarms,
+        .member = api->member,
+        .now_ms = clock_wall_ms(),
+        .query = r->query,
+        .status = 200,
+        .source_ip = http_address(r),
+        .secure = http_is_secure(r),
+        .user_agent = http_header(r, "User-Agent"),
+        .referer = http_header(r, "Referer"),
+        .view = http_header(r, VIEW_HEADER),
+        .object_checked = object_checked,
+        .has_waited = has_waited,
+        .is_stale = api->is_stale,
     };
 
     if (str_is(r->method, "GET") && str_is(r->path, "/health")) {
@@ -388,6 +404,8 @@ static void handle_request(struct http_request *r, const struct object_check_res
     mark.wall_ms = c.now_ms; /* the creation time of a cluster that this call creates */
     if (!call_refused(&c))
         c.service->protocol->decode(&c, r);
+    if (!call_refused(&c) && c.is_stale)
+        stale_check_call(&c);
     if (!call_refused(&c))
         receipt = receipt_prepare(api->receipt_key, r, &c);
     if (!call_refused(&c) && !receipt_replay(&receipt, &c, &mark)) {

@@ -22,6 +22,7 @@ struct api {
     struct object_checks *object_checks;
     struct member *member;      /* NULL in a single klammd */
     const uint8_t *receipt_key; /* the same (receipt.h) */
+    bool is_stale;              /* stale.h */
 };
 
 /* Handler of the REST servers; its ctx is a struct api. */

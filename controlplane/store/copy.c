@@ -1,6 +1,8 @@
 #include "controlplane/store/copy.h"
 
 #include "common/clock.h"
+#include "common/rng.h"
+#include "controlplane/store/copy_private.h"
 #include "controlplane/store/migrate.h"
 #include "controlplane/store/replica.h"
 #include "controlplane/store/row.h"
@@ -93,6 +95,11 @@ int64_t store_generation(const struct store *s)
     return s->generation;
 }
 
+bool store_may_have_moved(const struct store *s)
+{
+    return s->generation || store_read_counter(s->db, "term");
+}
+
 bool store_is_fresh(const struct store *s)
 {
     return s->generation && clock_mono_ms() - s->opened_ms < FRESH_MS;
@@ -128,17 +135,45 @@ void store_replace(struct store *s, int64_t generation)
     s->replaced = generation;
 }
 
+/* The clock orders restores that do not know of each other. Should it be behind, the random step keeps two
+ * successors of one store apart. */
+int store_write_generation(sqlite3 *db, int64_t now_ms, int64_t newest)
+{
+    OWNED_MEM char *sql = NULL;
+    uint16_t step;
+
+    rng_system(&step, sizeof(step));
+    sql =
+        mem_printf("INSERT OR REPLACE INTO counter SELECT 'generation', iif(%lld > n, %lld, n + 1 + %d) FROM"
+                   " (SELECT max(%lld, ifnull(max(value), 0)) AS n FROM counter"
+                   "  WHERE name IN ('generation', 'replaced'));"
+                   "DELETE FROM counter WHERE name = 'replaced'; DELETE FROM token",
+                   (long long)now_ms, (long long)now_ms, step % 1000, (long long)newest);
+    return sqlite3_exec(db, sql, NULL, NULL, NULL);
+}
+
+int64_t store_read_counter(sqlite3 *db, const char *name)
+{
+    sqlite3_stmt *q = row_prepare(db, "SELECT value FROM counter WHERE name = ?", "s", name);
+    int64_t value = q && sqlite3_step(q) == SQLITE_ROW ? row_int(q, "value") : 0;
+
+    sqlite3_finalize(q);
+    return value;
+}
+
+void store_begin_generation(struct store *s, int64_t now_ms, int64_t newest)
+{
+    if (!s->failed && store_write_generation(s->db, now_ms, newest > s->replaced ? newest : s->replaced))
+        store_note_failure(s);
+    s->generation = store_read_counter(s->db, "generation");
+    s->replaced = 0;
+}
+
 err_t store_succeed(struct store *s, int64_t now_ms, struct why *reterr)
 {
-    int64_t newest = s->generation > s->replaced ? s->generation : s->replaced;
-
-    s->generation = now_ms > newest ? now_ms : newest + 1;
-    s->replaced = 0;
     store_begin(s);
-    store_run(s, "DELETE FROM token", "");
+    store_begin_generation(s, now_ms, 0);
     store_forget_replicas(s);
-    store_run(s, "DELETE FROM counter WHERE name = 'replaced'", "");
-    store_run(s, "INSERT OR REPLACE INTO counter VALUES ('generation', ?)", "i", s->generation);
     return store_commit(s, reterr);
 }
 

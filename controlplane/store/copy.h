@@ -27,6 +27,8 @@ err_t store_undo_revocations(struct store *s, struct why *reterr);
 
 /* 0: it was never restored. */
 int64_t store_generation(const struct store *s);
+/* Whether it was restored, or was once replicated. Agents may then have joined at another address. */
+bool store_may_have_moved(const struct store *s);
 /* Whether an agent can have been given this revision before the store was opened. One that was restored
  * cannot know how far the lost one was, whose clock may have been ahead: it goes on above what it hears. */
 bool store_has_given(struct store *s, int64_t revision);
@@ -37,7 +39,11 @@ bool store_is_fresh(const struct store *s);
 int64_t store_replaced(const struct store *s);
 /* It has heard of it now: nothing is changed any more (store_trouble), also after the next start. */
 void store_replace(struct store *s, int64_t generation);
-/* An old copy becomes the store from now on: a new generation, and no join token of before is good. */
+/* In the open transaction, declares that the store may lack changes that were acknowledged. Every safeguard
+ * against older state depends on the generation, and takes effect when the store is next opened. The new one
+ * is above `newest`, and no earlier join token stays valid. */
+void store_begin_generation(struct store *s, int64_t now_ms, int64_t newest);
+/* An old copy becomes the store of a single klammd, in a new generation. */
 err_t store_succeed(struct store *s, int64_t now_ms, struct why *reterr);
 
 #endif

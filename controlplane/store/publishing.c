@@ -11,6 +11,7 @@ struct publishing {
     struct store_publisher publisher;
     struct tables tables;
     struct map changed; /* the identities of the rows (changes.h) */
+    struct replica_point point;
     bool is_published;  /* the open transaction is */
 };
 
@@ -87,6 +88,22 @@ err_t store_publish_to(struct store *s, const struct store_publisher *publisher,
     return tables_load(&p->tables, s->db, reterr);
 }
 
+err_t store_begin_term(struct store *s, int64_t term, int64_t term_id, struct why *reterr)
+{
+    s->publishing->point = (struct replica_point){ .term = term, .term_id = term_id };
+    store_begin(s);
+    store_run(s, "INSERT OR REPLACE INTO counter VALUES ('term', ?), ('term_id', ?)", "ii", term, term_id);
+    return store_commit(s, reterr);
+}
+
+struct replica_point store_get_point(const struct store *s)
+{
+    struct replica_point point = s->publishing ? s->publishing->point : (struct replica_point){ 0 };
+
+    point.generation = s->generation;
+    return point;
+}
+
 void publishing_free(struct store *s)
 {
     if (!s->publishing)
@@ -114,9 +131,11 @@ void publishing_send(struct store *s)
         return;
     s->failed = p->publisher.publish(p->publisher.ctx, buf_slice(&changes), &position, &s->reason);
     p->is_published = !s->failed;
-    if (p->is_published)
-        store_run(s, "INSERT OR REPLACE INTO replica VALUES (1,?,?,?)", "iii", position.dataset,
-                  position.sequence, position.commit);
+    if (!p->is_published)
+        return;
+    p->point.sequence = position.sequence;
+    store_run(s, "INSERT OR REPLACE INTO replica VALUES (1,?,?,?)", "iii", position.dataset,
+              position.sequence, position.commit);
 }
 
 void publishing_conclude(struct store *s)

@@ -18,6 +18,14 @@ struct replica_position {
     int64_t commit;   /* the random ID of the last one */
 };
 
+/* A place in the installation's history. Unlike a position, it can be compared across imports. */
+struct replica_point {
+    int64_t generation; /* copy.h */
+    int64_t term;       /* of the leader, or of the import, that made the last commit */
+    int64_t term_id;    /* random, because a term's number can recur after a restore of etcd; 0: unknown */
+    int64_t sequence;
+};
+
 /* --- the leader --- */
 
 struct store_publisher {
@@ -29,6 +37,10 @@ struct store_publisher {
 };
 
 err_t store_publish_to(struct store *s, const struct store_publisher *p, struct why *reterr);
+/* Must be the first commit after store_publish_to. */
+err_t store_begin_term(struct store *s, int64_t term, int64_t term_id, struct why *reterr);
+/* The point after the last commit. Its term is 0 unless store_begin_term has been called. */
+struct replica_point store_get_point(const struct store *s);
 /* Whether the file was one of several copies when it was opened. */
 bool store_is_replica(const struct store *s);
 /* In the open transaction, makes the file that of a single klammd. */
@@ -56,24 +68,38 @@ struct replica *replica_free(struct replica *r);
 DEFINE_OWNED(replica)
 
 struct replica_position replica_get_position(const struct replica *r);
+struct replica_point replica_get_point(const struct replica *r);
 /* For reading, and for writing between replica_begin and replica_commit. */
 struct tables *replica_get_tables(struct replica *r);
 
 err_t replica_begin(struct replica *r, struct why *reterr);
 err_t replica_commit(struct replica *r, const struct replica_position *position, struct why *reterr);
 void replica_roll_back(struct replica *r);
-/* Writes a copy of the database to `path`, replacing an earlier one. */
+/* In the open transaction, for an import: as store_begin_term, and as store_begin_generation. */
+err_t replica_begin_term(struct replica *r, int64_t term, int64_t term_id, struct why *reterr);
+err_t replica_begin_generation(struct replica *r, int64_t now_ms, int64_t newest, struct why *reterr);
+
+/* Writes a durable copy of the database to `path`. An earlier copy of another state becomes `path`.1, or gets
+ * the next free number. */
 err_t replica_save_copy(struct replica *r, const char *path, struct why *reterr);
+/* Reads the whole file through a new connection. ERR_CORRUPT: it is damaged, or was deleted or replaced. */
+err_t replica_verify(const struct replica *r, struct why *reterr);
+/* Renames a database that is not open, with its write-ahead log, to `path`.damaged. ERR_EXISTS: that name is
+ * taken. */
+err_t replica_set_aside(const char *path, struct why *reterr);
 
 /* --- what only replicas store --- */
 
 #define SHARED_AUTHORITY "authority" /* fleet/security/shared_ca.h */
+#define SHARED_REMOVED "removed"     /* ha/control.h */
+#define SHARED_ROLLBACK "rollback"   /* fleet/rollback.h */
 
 /* Texts that every klammd needs outside the store. Reading returns NULL if there is none; the caller frees.
  */
 void store_put_shared(struct store *s, const char *name, const char *text);
 char *store_read_shared(struct store *s, const char *name);
 char *replica_read_shared(struct replica *r, const char *name);
+err_t replica_delete_shared(struct replica *r, const char *name, struct why *reterr);
 
 /* The results of recent calls. Putting one also deletes those that have expired. */
 void store_put_receipt(struct store *s, const char *id, const char *text, int64_t now_ms,

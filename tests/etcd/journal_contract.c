@@ -74,7 +74,6 @@ static int start_leader(void **state)
     struct world *w = *state = mem_new(struct world);
     OWNED_MEM char *path = NULL;
     OWNED(replica) empty = NULL;
-    struct replica_position position;
 
     assert_non_null(section);
     assert_int_equal(curl_global_init(CURL_GLOBAL_DEFAULT), 0);
@@ -83,9 +82,9 @@ static int start_leader(void **state)
     journal_init(&w->journal, etcd_new(&w->config), key);
     replace_leader_key(w, NULL);
     empty = open_replica(w, "leader");
-    assert_ok(journal_import(&w->journal, &w->control, replica_get_tables(empty), &position, NULL));
+    assert_ok(journal_import(&w->journal, &w->control, empty, NULL));
     replace_leader_key(w, "leader");
-    w->head = election_take_over(&w->control, &(struct control_member){ 0 }, 1);
+    w->head = election_take_over(&w->control, &(struct control_member){ 0 });
     path = mem_printf("%s/leader", w->dir);
     assert_ok(store_open(path, &w->store, NULL));
     assert_ok(store_publish_to(w->store, &(struct store_publisher){ publish, NULL, w }, NULL));

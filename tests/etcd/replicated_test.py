@@ -478,6 +478,7 @@ def a_store_of_the_last_release_converts_whole():
         parts.build = current
         assert "start klammd to continue" in parts.convert(lease_s=LONG_LEASE_S)
         converted = read_rows(parts.database(FIRST))
+        converted["counter"] = [row for row in converted["counter"] if row[0] not in ("term", "term_id")]
         assert {table: converted[table] for table in before} == before
         parts.join("second")  # it has nothing but what etcd has
         parts.at("second").await_leader()

@@ -37,6 +37,13 @@ class ControlPlane:
             # Without the shell as its parent, pausing etcd would stop nsenter for good.
             self.lab[name].start("sh", "-c", f"set -a; . /etc/default/etcd; {find_program()}; exit", log="etcd")
 
+    def supervise_etcd(self, name):
+        """Starts etcd as systemd does with the drop-in of etcd-files."""
+        (drop_in,) = self.lab[name].path("/etc/systemd/system/etcd.service.d").glob("*.conf")
+        assert "\nRestart=always\n" in drop_in.read_text()
+        self.lab[name].start("sh", "-c", f"set -a; . /etc/default/etcd; while :; do {find_program()}; sleep 1; done",
+                             log="etcd")
+
     def call(self, name, *words):
         env = self.klamm.environment | {"KLAMM_ENDPOINT": f"https://{self.lab[name].address}:8443"}
         return self.klamm.client.run("klamm", *words, env=env, ok=False)

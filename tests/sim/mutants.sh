@@ -372,6 +372,12 @@ mutant tier-tries-one-ancestor tier_sim 16165/40000 $tier 's/attempts > (s != NU
 mutant tier-guesses-a-lost-epoch tier_sim 40000 $tier 's/return start < local_start \&\& epoch >= 0/return start < local_start \&\& epoch < -1/'
 
 copy=replicator/copy
+mutant election-ignores-agents election_sim 200 controlplane/ha/member.c 's/if (seen && lineage_has_lost/if (false \&\& seen \&\& lineage_has_lost/'
+mutant election-ignores-the-cluster election_sim 200 controlplane/ha/election.c 's/!c->head.cluster || c->head.cluster == c->cluster/true/'
+mutant election-ignores-clocks election_sim 200 controlplane/ha/follower.c 's/e = fitness_check_clock(.*/e = ERR_OK;/'
+mutant import-keeps-the-generation election_sim 200 controlplane/ha/journal.c 's/if (!e && may_go_back)/if (!e \&\& !may_go_back)/'
+mutant database-replaced-without-a-copy election_sim 200 controlplane/ha/journal.c 's/e = verdict == LINEAGE_INCLUDED ? /e = true ? /'
+mutant terms-have-no-end election_sim 200 controlplane/ha/lineage.c 's/p->sequence <= end ? /p->sequence <= end + 1000 ? /'
 mutant copy-includes-aborted replicator_sim 100 replicator/state/committed.c 's/if (!w->aborting.n)/if (true)/'
 mutant copy-ignores-successor replicator_sim 100 $copy/recovery.c 's/c->state.generation > c->spec->generation/false/'
 mutant copy-skips-the-load replicator_sim 1000 $copy/recovery.c 's/PHASE_LOAD ? c->state.claim_offset/PHASE_LOAD ? 0/'

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Simulators over ranges of seeds, some of them twice, as many at once as there are processors; one seed
 # alone: with its trace.
-#   tests/sim/run.sh BUILD_DIR raft|cluster|group|txn|share|compaction|append|fleet|replicator=FROM-TO|SEED...
+#   tests/sim/run.sh BUILD_DIR raft|cluster|group|txn|share|compaction|append|fleet|replicator|election=FROM-TO|SEED...
 set -u
 if [ "${1:-}" = --one ]; then
     sim=$2/tests/sim/${3%%=*}_sim

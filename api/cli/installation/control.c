@@ -6,6 +6,7 @@
 
 #include "api/cli/print.h"
 #include "common/clock.h"
+#include "common/json.h"
 #include "common/version.h"
 
 #define STATUS_PATH "/klamm/v1/control-plane"
@@ -27,15 +28,20 @@ static const char *describe_endpoint(const json_t *endpoint)
 static void print_status(const json_t *status)
 {
     static const struct table_column members[] = {
-        { "KLAMMD", "name" },     { "STATE", "state" },          { "ENDPOINT", "endpoint" },
-        { "VERSION", "version" }, { "BEHIND", "commitsBehind" }, { "", "reason" },
+        { "KLAMMD", "name" },
+        { "STATE", "state" },
+        { "ENDPOINT", "endpoint" },
+        { "VERSION", "version" },
+        { "BEHIND", "commitsBehind" },
+        { "POSITION", "at" },
+        { "", "reason" },
         { NULL, NULL },
     };
     static const struct table_column endpoints[] = {
         { "ETCD", "url" },      { "STATE", "state" }, { "VERSION", "version" },
         { "SIZE MIB", "size" }, { "", "problem" },    { NULL, NULL },
     };
-    json_t *list = json_object_get(json_object_get(status, "etcd"), "endpoints"), *endpoint;
+    json_t *list = json_object_get(json_object_get(status, "etcd"), "endpoints"), *endpoint, *member;
     size_t i;
 
     if (!is_replicated(status)) {
@@ -51,6 +57,16 @@ static void print_status(const json_t *status)
         json_object_set_new(endpoint, "state", json_string(describe_endpoint(endpoint)));
         if (bytes)
             json_object_set_new(endpoint, "size", json_sprintf("%.1f", json_number_value(bytes) / (1 << 20)));
+    }
+    json_array_foreach(json_object_get(status, "members"), i, member)
+    {
+        const json_t *p = json_object_get(member, "position");
+
+        if (p)
+            json_object_set_new(member, "at",
+                                json_sprintf("%lld/%lld/%lld", (long long)json_get_int(p, "generation"),
+                                             (long long)json_get_int(p, "term"),
+                                             (long long)json_get_int(p, "commit")));
     }
     print_table(members, json_object_get(status, "members"));
     putchar('\n');

@@ -70,7 +70,7 @@ static void get_session_token(struct call *c)
 
 const struct aws_operation sts_operations[] = {
     READS("GetCallerIdentity", get_caller_identity),
-    READS("GetSessionToken", get_session_token),
+    READS("GetSessionToken", get_session_token, .discloses = true),
     TRANSIENT("AssumeRole", sts_assume_role),
     { .name = NULL },
 };

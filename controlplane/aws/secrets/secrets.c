@@ -281,7 +281,7 @@ const struct aws_operation secrets_operations[] = {
     CHANGES("RestoreSecret", restore_secret),
     READS("ListSecrets", secret_list),
     READS("GetRandomPassword", secret_random_password),
-    READS("GetSecretValue", secret_get_value),
+    READS("GetSecretValue", secret_get_value, .discloses = true),
     CHANGES("PutSecretValue", secret_put_value),
     READS("ListSecretVersionIds", secret_list_versions),
     CHANGES("UpdateSecretVersionStage", secret_update_stage),

@@ -136,20 +136,44 @@ err_t key_delivery_take_report(struct key_delivery *d, const struct node *n, con
 
 /* --- polls --- */
 
-/* Returns the entry of the key that is to be sent now in response to a request, or NULL. */
-static const json_t *find_due_key(struct key_delivery *d, const struct volume_name *volume,
-                                  const json_t *request)
+static const json_t *find_usable_key(struct key_delivery *d, const struct volume_name *volume,
+                                     const char *key_id)
 {
-    int64_t sent_ms = json_integer_value(json_object_get(request, "sentMs"));
-    const json_t *entry = data_keys_find(d->keys.store, volume, json_get_text_or_empty(request, "keyId"));
+    const json_t *entry = data_keys_find(d->keys.store, volume, key_id);
 
-    if (!d->keys.sealing || !json_is_true(json_object_get(request, "open")) ||
-        (sent_ms && clock_mono_ms() - sent_ms < DELIVERY_RESEND_MS) || !json_object_get(entry, "wrapped"))
+    if (!d->keys.sealing || !json_object_get(entry, "wrapped"))
         return NULL;
     return key_wrap_state(d->keys.store, json_get_text_or_empty(entry, "kmsKey"), clock_wall_ms()) ==
                    WRAPPING_ENABLED
                ? entry
                : NULL;
+}
+
+/* Whether the key is to be sent now in response to a request. */
+static bool is_key_due(struct key_delivery *d, const struct volume_name *volume, const json_t *request)
+{
+    int64_t sent_ms = json_integer_value(json_object_get(request, "sentMs"));
+
+    return json_is_true(json_object_get(request, "open")) &&
+           (!sent_ms || clock_mono_ms() - sent_ms >= DELIVERY_RESEND_MS) &&
+           find_usable_key(d, volume, json_get_text_or_empty(request, "keyId"));
+}
+
+void key_delivery_add_key(struct key_delivery *d, const struct volume_name *volume, const char *key_id,
+                          json_t *keys)
+{
+    const json_t *entry = find_usable_key(d, volume, key_id);
+    uint8_t key[VOLUME_KEY_BYTES];
+    bool unwrapped;
+
+    if (!entry)
+        return;
+    unwrapped = key_unwrap(d->keys.store, d->keys.sealing, entry, key);
+    if (unwrapped)
+        volume_keys_add(keys, volume->process_id, key_id, key);
+    explicit_bzero(key, sizeof(key));
+    log_event(unwrapped ? LOG_INFO : LOG_ERROR, unwrapped ? "data_key_sent" : "data_key_unreadable",
+              "process=%s node=%s key_id=%s", volume->process_id, volume->node, key_id);
 }
 
 bool key_delivery_has_news(struct key_delivery *d, const struct node *n)
@@ -160,7 +184,7 @@ bool key_delivery_has_news(struct key_delivery *d, const struct node *n)
     if (json_is_true(json_object_get(state, "incomplete")) && !store_trouble(d->keys.store))
         return true;
     json_object_foreach (json_object_get(state, "requests"), id, request)
-        if (find_due_key(d, &(struct volume_name){ id, n->name }, request))
+        if (is_key_due(d, &(struct volume_name){ id, n->name }, request))
             return true;
     return false;
 }
@@ -168,24 +192,17 @@ bool key_delivery_has_news(struct key_delivery *d, const struct node *n)
 static void add_keys(struct key_delivery *d, const struct node *n, json_t *response)
 {
     json_t *keys = json_array(), *request;
-    uint8_t key[VOLUME_KEY_BYTES];
     const char *id;
 
     json_object_foreach (json_object_get(get_node_state(d, n), "requests"), id, request) {
-        const json_t *entry = find_due_key(d, &(struct volume_name){ id, n->name }, request);
-        bool unwrapped;
+        const struct volume_name volume = { id, n->name };
 
-        if (!entry)
+        if (!is_key_due(d, &volume, request))
             continue;
-        unwrapped = key_unwrap(d->keys.store, d->keys.sealing, entry, key);
-        if (unwrapped)
-            volume_keys_add(keys, id, json_get_text_or_empty(entry, "id"), key);
-        log_event(unwrapped ? LOG_INFO : LOG_ERROR, unwrapped ? "data_key_sent" : "data_key_unreadable",
-                  "process=%s node=%s key_id=%s", id, n->name, json_get_text_or_empty(entry, "id"));
+        key_delivery_add_key(d, &volume, json_get_text_or_empty(request, "keyId"), keys);
         json_object_set_new(request, "open", json_false());
         json_object_set_new(request, "sentMs", json_integer(clock_mono_ms()));
     }
-    explicit_bzero(key, sizeof(key));
     if (json_array_size(keys))
         json_object_set(response, "keys", keys);
     json_decref(keys);

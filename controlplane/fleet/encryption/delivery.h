@@ -43,6 +43,9 @@ bool key_delivery_has_news(struct key_delivery *d, const struct node *n);
  * stored at the moment is left out. */
 err_t key_delivery_answer_poll(struct key_delivery *d, const struct node *n, json_t *response,
                                struct why *reterr);
+/* Appends a stored key to the list `keys`, unless it is unknown or its KMS key is not enabled. */
+void key_delivery_add_key(struct key_delivery *d, const struct volume_name *volume, const char *key_id,
+                          json_t *keys);
 /* For the reconciliation loop. Each gives the time after which to call it again; 0: no need. */
 err_t key_delivery_look_at_cluster(struct key_delivery *d, const struct cluster *c, int64_t *ret_again_ms,
                                    struct why *reterr);

@@ -64,6 +64,26 @@ bool key_chain_is_prepared(struct store *s)
     return find_chain(s) && json_get_int(find_chain(s), "generation") == store_generation(s);
 }
 
+/* A backup that was taken during a recovery keeps the older seed. */
+static void begin_recovery(json_t *chain, const json_t *from, int64_t now_ms)
+{
+    if (!json_object_get(chain, "recovery"))
+        json_object_set_new(chain, "recovery",
+                            json_pack("{s:O, s:O, s:{}}", "index", json_object_get(from, "index"), "seed",
+                                      json_object_get(from, "seed"), "destroyed"));
+    json_object_set_new(json_object_get(chain, "recovery"), "sinceMs", json_integer(now_ms));
+}
+
+void key_chain_recover_from(struct store *s, const json_t *earlier, int64_t now_ms)
+{
+    json_t *chain = earlier ? json_deep_copy(find_chain(s)) : NULL;
+
+    if (!chain)
+        return;
+    begin_recovery(chain, earlier, now_ms);
+    store_put_document(s, DOCUMENT_KEY_CHAIN, "", chain);
+}
+
 void key_chain_prepare(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], int64_t now_ms)
 {
     json_t *chain = json_deep_copy(find_chain(s));
@@ -74,12 +94,7 @@ void key_chain_prepare(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], i
         rng_system(seed, sizeof(seed));
         set_seed(chain, sealing, 1, seed);
     } else {
-        /* A backup that was taken during a recovery keeps the older seed. */
-        if (!json_object_get(chain, "recovery"))
-            json_object_set_new(chain, "recovery",
-                                json_pack("{s:O, s:O, s:{}}", "index", json_object_get(chain, "index"),
-                                          "seed", json_object_get(chain, "seed"), "destroyed"));
-        json_object_set_new(json_object_get(chain, "recovery"), "sinceMs", json_integer(now_ms));
+        begin_recovery(chain, chain, now_ms);
     }
     json_object_set_new(chain, "generation", json_integer(store_generation(s)));
     store_put_document(s, DOCUMENT_KEY_CHAIN, "", chain);

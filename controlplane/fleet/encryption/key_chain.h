@@ -45,6 +45,9 @@ bool key_chain_next(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES], cons
  * key is older than the backup or was destroyed since the restore. Does not change the store. */
 bool key_chain_recover(struct store *s, const uint8_t sealing[SEAL_KEY_BYTES],
                        const struct volume_name *volume, const char *key_id, uint8_t ret[VOLUME_KEY_BYTES]);
+/* Begins a recovery of the keys that follow `earlier`, a former state of the resource, which may be NULL. A
+ * recovery that is in progress keeps its older seed. */
+void key_chain_recover_from(struct store *s, const json_t *earlier, int64_t now_ms);
 /* When the recovery began, by the wall clock; 0 if none is in progress. */
 int64_t key_chain_recovery_since_ms(struct store *s);
 void key_chain_end_recovery(struct store *s);

@@ -109,6 +109,16 @@ static void add_key(const struct object_keeper *k, const char *id, const json_t 
     explicit_bzero(key, sizeof(key));
 }
 
+void object_handout_add_key(const struct object_keeper *k, const struct node *n, const char *id, json_t *keys)
+{
+    const struct process *p = store_process(k->o.store, str_of(id));
+    const json_t *claim = p ? claims_find(k->o.store, p->cluster->uuid) : NULL;
+
+    if (claim && strcmp(p->host, n->name) == 0 && needs_store(k->o.store, p, claim) &&
+        folder_is_usable(claim_get_phase(claim)))
+        add_key(k, id, claim, keys);
+}
+
 /* Returns false if the process must be left out. */
 static bool complete_process(const struct object_keeper *k, const struct node *n, const json_t *poll,
                              json_t *wanted, json_t *keys)

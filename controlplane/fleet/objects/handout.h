@@ -8,5 +8,8 @@
  * it yet is left out, and gets a reason. */
 void object_handout_answer_poll(const struct object_keeper *k, const struct node *n, const json_t *poll,
                                 json_t *response);
+/* Appends the key of the object store to the list `keys`, if the process is on the node and needs one. */
+void object_handout_add_key(const struct object_keeper *k, const struct node *n, const char *id,
+                            json_t *keys);
 
 #endif

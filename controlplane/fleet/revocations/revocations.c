@@ -77,6 +77,8 @@ static json_t *edit_quietly(struct change *c, const char *member)
         c->is_news = json_get_int(stored(c->r), "generation") != store_generation(c->r->store);
         c->record = stored(c->r) ? json_deep_copy(stored(c->r)) : json_object();
         set_number(c->record, "known", known(c->r));
+        if (c->is_news)
+            json_object_del(c->record, "until");
         set_number(c->record, "generation", store_generation(c->r->store));
     }
     if (!json_object_get(c->record, member))
@@ -298,10 +300,27 @@ err_t revocations_update(struct revocations *r, int64_t now_ms, struct why *rete
 
 /* --- after a restore --- */
 
+void revocations_reopen(struct store *s, int64_t known, int64_t until)
+{
+    const json_t *old = store_document(s, DOCUMENT_REVOCATIONS, "");
+    json_t *record;
+
+    if (json_get_int(old, "sequence") == known)
+        return;
+    record = json_deep_copy(old);
+    set_number(record, "generation", store_generation(s));
+    set_number(record, "known", known);
+    set_number(record, "until", until);
+    store_put_document(s, DOCUMENT_REVOCATIONS, "", record);
+}
+
 bool revocations_are_missing(struct revocations *r, const json_t *copy)
 {
+    bool is_current = json_get_int(stored(r), "generation") == store_generation(r->store);
+    int64_t until = is_current ? json_get_int_or(stored(r), "until", INT64_MAX) : INT64_MAX;
+
     return copy && json_get_int(copy, "generation") < store_generation(r->store) &&
-           json_get_int(copy, "sequence") > known(r);
+           json_get_int(copy, "sequence") > known(r) && json_get_int(copy, "sequence") <= until;
 }
 
 struct repetition {

@@ -8,12 +8,14 @@
  * The record is the document DOCUMENT_REVOCATIONS:
  *
  *   generation   of the store that last wrote it
- *   sequence     of its newest change: the time in ms, increased if necessary so that it always
- * grows known        the sequence up to which the changes of earlier generations are already in the
- * store revoked      {name: sequence}, oldest first, at most REVOCATIONS_MAX. The name of a grant
- * is hashed. That of a certificate is the hash of its CA's ARN, a slash and its serial number,
- * since a backup does not know of certificates that were issued later. dropped      the sequence of
- * the newest entry that was dropped from `revoked` clusters     {uuid: {sequence, settings}}
+ *   sequence     of its newest change: the time in ms, increased if necessary so that it always grows
+ *   known        the sequence up to which the changes of earlier generations are already in the store
+ *   until        if present, the sequence after which they are in the store too (revocations_reopen)
+ *   revoked      {name: sequence}, oldest first, at most REVOCATIONS_MAX. The name of a grant is hashed. That
+ *                of a certificate is the hash of its CA's ARN, a slash and its serial number, since a backup
+ *                does not know of certificates that were issued later.
+ *   dropped      the sequence of the newest entry that was dropped from `revoked`
+ *   clusters     {uuid: {sequence, settings}}
  *
  * An agent holds {generation, sequence, sealed} as the member `revocations` of polls and their
  * responses. */
@@ -48,6 +50,9 @@ bool revocations_lack_settings(const struct revocations *r, const struct cluster
  * no need. */
 int64_t revocations_due_in_ms(const struct revocations *r, int64_t now_ms);
 
+/* In the transaction that begins a new generation: the store had all changes up to the sequence `known`, and
+ * its own after `until`. It may lack those in between. */
+void revocations_reopen(struct store *s, int64_t known, int64_t until);
 /* Whether an agent's copy, which may be NULL, has changes that the store lacks because it was
  * restored. */
 bool revocations_are_missing(struct revocations *r, const json_t *copy);

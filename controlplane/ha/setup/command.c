@@ -19,7 +19,7 @@ static const struct subcommand {
     err_t (*run)(const struct setup_options *o, struct why *reterr);
     err_t (*run_on_etcd)(const struct setup_options *o, struct etcd_survey *s, struct why *reterr);
 } subcommands[] = {
-    { "convert", "ceACKpnarL", .edits_config = true, .run = setup_convert },
+    { "convert", "ceACKpnarLf", .edits_config = true, .run = setup_convert },
     { "token", "c", .run = setup_create_token },
     { "join", "ceACKnalds", .has_operand = true, .edits_config = true, .run = setup_join },
     { "remove", "c", .has_operand = true, .run = setup_remove },
@@ -35,9 +35,10 @@ static int print_usage(FILE *to)
     (void)fputs(
         "usage: klammd etcd COMMAND [--config FILE]\n\n"
         "Commands for klammds:\n"
-        "  convert --endpoints URL,... [--prefix PATH] [--lease 3s] [--replace] [OPTION...]\n"
+        "  convert --endpoints URL,... [--prefix PATH] [--lease 3s] [--replace [--force]] [OPTION...]\n"
         "      Copy this klammd's state to etcd, so that standbys can take over. --replace\n"
-        "      overwrites the installation's data in etcd.\n"
+        "      overwrites the installation's data in etcd; with --force, even if another\n"
+        "      klammd has newer data.\n"
         "  token\n"
         "      Print a token with which one standby can join within an hour.\n"
         "  join TOKEN --listen ADDRESS[:PORT] [--data-dir DIR] [--no-start] [OPTION...]\n"

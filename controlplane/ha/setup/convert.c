@@ -11,6 +11,7 @@
 #include "controlplane/fleet/security/shared_ca.h"
 #include "controlplane/ha/election.h"
 #include "controlplane/ha/identity.h"
+#include "controlplane/ha/lineage.h"
 #include "controlplane/ha/restart.h"
 #include "controlplane/ha/setup/setup.h"
 #include "controlplane/store/copy.h"
@@ -95,32 +96,72 @@ static err_t check_prefix(const struct setup *s, bool replaces, struct why *rete
     return ERR_OK;
 }
 
-static err_t copy_to_etcd(struct setup *s, bool replaces, bool *ret_copied, struct why *reterr)
+/* Each cluster would get a leader of its own. */
+static err_t check_endpoints(struct setup *s, struct why *reterr)
+{
+    struct etcd_sighting sightings[ETCD_ENDPOINTS_MAX];
+
+    json_decref(etcd_describe_endpoints(s->journal.etcd, sightings));
+    for (unsigned i = 0; i < s->config->etcd.endpoints_n; i++)
+        if (sightings[i].cluster && sightings[i].cluster != s->control.cluster)
+            return why(reterr, ERR_CONFLICT,
+                       "the endpoints must be members of one etcd cluster; %s: " ETCD_OTHER_CLUSTER,
+                       s->config->etcd.endpoints[i], (unsigned long long)sightings[i].cluster,
+                       (unsigned long long)s->control.cluster);
+    return ERR_OK;
+}
+
+static err_t check_newest(const struct setup *s, const struct replica *r, struct why *reterr)
+{
+    struct replica_point own = replica_get_point(r);
+    const struct control_member *newer;
+
+    if (!replica_get_position(r).dataset) /* a single klammd does not count its commits */
+        own.sequence = INT64_MAX;
+    newer = lineage_find_newer(&s->control, s->config->etcd.name, &own);
+    if (!newer)
+        return ERR_OK;
+    return why(
+        reterr, ERR_CONFLICT,
+        "klammd %s has newer data (see `klamm control status`); run this command on its machine, or add "
+        "--force to discard that data",
+        newer->name);
+}
+
+static err_t copy_to_etcd(struct setup *s, const struct setup_options *o, const char **ret_result,
+                          struct why *reterr)
 {
     const struct control_head *head = &s->control.head;
     OWNED(replica) r = NULL;
-    struct replica_position position;
+    int64_t generation;
     err_t e = open_database(s, &r, reterr);
 
-    if (e || (!replaces && !head->is_retired && head->position.dataset &&
+    *ret_result = "etcd already has this database";
+    if (e || (!o->replaces && !head->is_retired && head->position.dataset &&
               head->position.dataset == replica_get_position(r).dataset))
         return e;
-    if (!replaces && head->term && !head->is_retired)
+    if (!o->replaces && head->fence && !head->is_retired)
         return why(
             reterr, ERR_EXISTS,
             "etcd already has data of this installation, which may be newer. To use it, move data_dir and "
             "klammd.yaml away and run `klammd etcd join`. To overwrite it, add --replace");
-    e = revoke_own_lease(s, reterr);
+    generation = replica_get_point(r).generation;
+    e = replica_verify(r, reterr);
+    if (!e)
+        e = revoke_own_lease(s, reterr);
     if (!e)
         e = check_prefix(s, true, reterr);
+    if (!e && !o->is_forced)
+        e = check_newest(s, r, reterr);
     if (!e)
-        e = journal_import(&s->journal, &s->control, replica_get_tables(r), &position, reterr);
+        e = journal_import(&s->journal, &s->control, r, reterr);
     if (e == ERR_NOT_LEADER)
         return why(reterr, e, "another klammd has changed the data in etcd meanwhile; stop it, and retry");
-    if (!e)
-        e = replica_begin(r, reterr);
-    *ret_copied = !e;
-    return e ? e : replica_commit(r, &position, reterr);
+    *ret_result =
+        replica_get_point(r).generation == generation
+            ? "copied the database to etcd"
+            : "copied the database to etcd, with the safeguards of a restore (docs/guides/backup.md)";
+    return e;
 }
 
 static err_t wait_for_leader(struct setup *s, struct why *reterr)
@@ -142,7 +183,7 @@ err_t setup_convert(const struct setup_options *o, struct why *reterr)
     OWNED_SETUP s = { 0 };
     OWNED_PAUSE pause = { -1, -1, false };
     struct control_member self;
-    bool has_copied = false;
+    const char *result = "";
     err_t e = draft_section(o, &s, reterr);
 
     if (!e)
@@ -153,18 +194,22 @@ err_t setup_convert(const struct setup_options *o, struct why *reterr)
         e = check_prefix(&s, o->replaces, reterr);
     if (!e)
         e = election_check_name(&s.control, &self, reterr);
+    if (!e && (identity_is_removed(s.config) || election_was_removed(&s.control, &self)))
+        e = why(reterr, ERR_FORBIDDEN,
+                "this klammd was removed; erase its data_dir, and run `klammd etcd join`");
+    if (!e)
+        e = check_endpoints(&s, reterr);
     if (!e)
         e = restart_pause_klammd(s.config->data_dir, &pause, reterr);
     if (!e)
-        e = copy_to_etcd(&s, o->replaces, &has_copied, reterr);
+        e = copy_to_etcd(&s, o, &result, reterr);
     owner_stop_acting();
     if (!e)
         e = config_adopt_draft(o->config_path, reterr);
     if (e)
         return e;
     restart_resume_klammd(&pause);
-    printf("%s, and wrote the etcd section of %s\n",
-           has_copied ? "copied the database to etcd" : "etcd already has this database", o->config_path);
+    printf("%s, and wrote the etcd section of %s\n", result, o->config_path);
     if (pause.was_running)
         return wait_for_leader(&s, reterr);
     printf("start klammd to continue\n");
@@ -183,6 +228,16 @@ static err_t check_alone(const struct setup *s, struct why *reterr)
     return ERR_OK;
 }
 
+/* A leader of release 0.3.0 has not stored its term, above which a later conversion must continue. */
+static err_t record_term(struct replica *r, const struct control_head *head, struct why *reterr)
+{
+    err_t e = replica_begin(r, reterr);
+
+    if (!e)
+        e = replica_begin_term(r, head->term ? head->term : 1, 0, reterr);
+    return e ? e : replica_commit(r, &head->position, reterr);
+}
+
 /* No klammd can lead once the head is retired. */
 static err_t retire_head(struct setup *s, struct replica *r, struct why *reterr)
 {
@@ -196,7 +251,13 @@ static err_t retire_head(struct setup *s, struct replica *r, struct why *reterr)
     if (!e)
         e = election_check_data(&head, s->journal.installation, store_schema_version(), reterr);
     if (!e)
+        e = election_check_cluster(&s->control, reterr);
+    if (!e)
+        e = election_check_ahead(&s->control, reterr);
+    if (!e)
         e = journal_catch_up(&s->journal, &s->control, r, copy_path, reterr);
+    if (!e && !replica_get_point(r).term)
+        e = record_term(r, &head, reterr);
     if (e)
         return e;
     head.is_retired = true;
@@ -232,6 +293,7 @@ static err_t detach_database(struct setup *s, bool is_forced, struct why *reterr
     e = store_open(path, &store, reterr);
     if (e)
         return e;
+    identity_forget(s->config);
     if (is_forced)
         return store_succeed(store, clock_wall_ms(), reterr);
     store_begin(store);
@@ -239,36 +301,14 @@ static err_t detach_database(struct setup *s, bool is_forced, struct why *reterr
     return store_commit(store, reterr);
 }
 
-/* Agents that joined through another klammd must keep knowing this one. */
-static err_t draft_without_section(const struct setup_options *o, const struct setup *s, struct why *reterr)
+static err_t draft_without_section(const struct setup_options *o, struct why *reterr)
 {
     OWNED(config) checked = NULL;
-    struct control_member self;
     OWNED_BUF text = { 0 };
-    json_auto_t *urls = json_array();
-    bool is_listed = false;
     err_t e = setup_read_file(o->config_path, &text, reterr);
 
     if (!e)
-        e = identity_describe(s->config, &s->journal, &self, reterr);
-    if (!e)
-        e = config_edit(&text, "etcd", NULL, reterr);
-    for (unsigned i = 0; !e && i < s->config->urls_n; i++) {
-        json_array_append_new(urls, json_string(s->config->urls[i]));
-        is_listed |= strcmp(s->config->urls[i], self.agents_url) == 0;
-    }
-    if (!e && !is_listed && !strchr(self.agents_url, '[') && s->config->urls_n < CONFIG_URLS_MAX) {
-        json_array_append_new(urls, json_string(self.agents_url));
-        e = config_edit_member(&text, "agents", "urls", json_incref(urls), reterr);
-    }
-    if (!e && s->config->etcd.address) {
-        json_t *names = json_pack("[s]", s->config->etcd.address);
-
-        for (unsigned i = 0; i < s->config->names_n; i++)
-            if (strcmp(s->config->names[i], s->config->etcd.address) != 0)
-                json_array_append_new(names, json_string(s->config->names[i]));
-        e = config_edit(&text, "names", names, reterr);
-    }
+        e = config_edit_leave_etcd(&text, true, reterr);
     return e ? e : config_write_draft(o->config_path, &text, &checked, reterr);
 }
 
@@ -295,7 +335,7 @@ err_t setup_revert(const struct setup_options *o, struct why *reterr)
     if (!e && !s.config->etcd.endpoints_n && !o->is_forced)
         return why(reterr, ERR_CONFLICT, "%s has no etcd section", o->config_path);
     if (!e && s.config->etcd.endpoints_n)
-        e = draft_without_section(o, &s, reterr);
+        e = draft_without_section(o, reterr);
     if (!e)
         e = o->is_forced ? owner_act_as(s.config->data_dir, reterr) : setup_connect(&s, reterr);
     if (!e && !o->is_forced)
@@ -335,12 +375,21 @@ err_t setup_remove(const struct setup_options *o, struct why *reterr)
         return why(reterr, ERR_NOT_FOUND, "no klammd is named '%.64s'", o->operand);
     if (m->lease)
         return why(reterr, ERR_BUSY, "klammd %s is running; stop and disable it first", m->name);
+    if (m == lineage_find_ahead(&s.control))
+        return why(reterr, ERR_CONFLICT,
+                   "klammd %s has commits that etcd lacks; to discard them, first run `klammd etcd convert "
+                   "--replace --force` on another klammd",
+                   m->name);
+    control_add_names(&s.control.removed, *m->id ? m->id : m->name);
     t = etcd_txn_begin(s.journal.etcd);
     etcd_require_created(&t, alive, 0);
+    etcd_require_modified(&t, CONTROL_REMOVED, s.control.removed_modified);
+    control_put_removed(&t, &s.control.removed);
     etcd_delete(&t, key, NULL);
     e = commit_checked(&s, &t, reterr);
     if (!e)
-        printf("removed klammd %s; its machine still has the CA's key, so erase it or rotate the CA\n",
+        printf("removed klammd %s; erase its machine, whose keys still give access to etcd and to all data "
+               "in it\n",
                m->name);
     return e;
 }

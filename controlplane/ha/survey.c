@@ -1,0 +1,113 @@
+#include "controlplane/ha/survey.h"
+
+#include <sys/stat.h>
+
+#include "common/clock.h"
+#include "common/invariant.h"
+#include "common/json.h"
+#include "common/net_curl.h"
+
+enum { CONNECTION_S = 10 }; /* a firewall may let an established connection live */
+
+struct surveyor {
+    const struct config *config;
+    const atomic_bool *stop;
+    struct etcd *etcd;
+    CURL *curl;
+    json_t *failing; /* by name: since when, by the monotonic clock */
+};
+
+static int check_stop(void *ctx, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
+{
+    const struct surveyor *s = ctx;
+
+    (void)a, (void)b, (void)c, (void)d;
+    return atomic_load(s->stop);
+}
+
+struct surveyor *surveyor_new(const struct config *config, const atomic_bool *stop)
+{
+    OWNED_MEM char *ca_file = mem_printf("%s/pki/ca.crt", config->data_dir);
+    struct surveyor *s = mem_new(struct surveyor);
+    CURL *h = curl_easy_init();
+
+    INVARIANT(h);
+    *s = (struct surveyor){ config, stop, etcd_new(&config->etcd), h, json_object() };
+    etcd_stop_on(s->etcd, stop);
+    MUST(net_set_curl_options(curl_easy_setopt, h, (struct net_curl_options){ .ca_file = ca_file }));
+    curl_easy_setopt(h, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, (long)etcd_get_probe_ms(&config->etcd));
+    curl_easy_setopt(h, CURLOPT_MAXCONNECTS, 2L * CONTROL_MEMBERS_MAX);
+    curl_easy_setopt(h, CURLOPT_MAXLIFETIME_CONN, (long)CONNECTION_S);
+    curl_easy_setopt(h, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* a CA rotation changes the file */
+    curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, check_stop);
+    curl_easy_setopt(h, CURLOPT_XFERINFODATA, s);
+    curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
+    return s;
+}
+
+struct surveyor *surveyor_free(struct surveyor *s)
+{
+    if (!s)
+        return NULL;
+    etcd_free(s->etcd);
+    curl_easy_cleanup(s->curl);
+    json_decref(s->failing);
+    mem_free(s);
+    return NULL;
+}
+
+static size_t discard_body(char *p, size_t size, size_t n, void *ctx)
+{
+    (void)p, (void)ctx;
+    return size * n;
+}
+
+/* Adds the listener's clock to `clocks`, unless that is NULL. */
+static bool call_listener(struct surveyor *s, const char *base_url, struct fitness_clocks *clocks)
+{
+    OWNED_MEM char *url = mem_printf("%s/health", base_url);
+
+    curl_easy_setopt(s->curl, CURLOPT_URL, url);
+    curl_easy_setopt(s->curl, CURLOPT_WRITEFUNCTION, discard_body);
+    if (curl_easy_perform(s->curl))
+        return false;
+    if (clocks && etcd_read_date_ms(s->curl))
+        clocks->klammds[clocks->klammds_n++] = etcd_read_date_ms(s->curl) - clock_mono_ms();
+    return true;
+}
+
+static void call_peers(struct surveyor *s, const struct control *c, struct survey *to)
+{
+    json_t *failing = json_object();
+
+    for (const struct control_member *m = c->members; m < c->members + c->members_n; m++) {
+        int64_t since_ms = json_get_int_or(s->failing, m->name, clock_mono_ms());
+
+        if (!m->lease || strcmp(m->name, s->config->etcd.name) == 0 ||
+            (call_listener(s, m->rest_url, &to->clocks) && call_listener(s, m->agents_url, NULL)))
+            continue;
+        json_object_set_new(failing, m->name, json_integer(since_ms));
+        if (clock_mono_ms() - since_ms >= fitness_get_patience_ms(&s->config->etcd))
+            control_add_names(&to->unreachable, m->name);
+    }
+    store_set_json(&s->failing, failing);
+}
+
+void survey_make(struct surveyor *s, const struct control *c, struct survey *ret)
+{
+    *ret = (struct survey){ .backup_ms = survey_read_backup_ms(s->config) };
+    ret->endpoints = etcd_describe_endpoints(s->etcd, ret->sightings);
+    for (unsigned i = 0; i < s->config->etcd.endpoints_n; i++)
+        if (ret->sightings[i].clock_offset_ms)
+            ret->clocks.etcds[ret->clocks.etcds_n++] = ret->sightings[i].clock_offset_ms;
+    call_peers(s, c, ret);
+}
+
+int64_t survey_read_backup_ms(const struct config *config)
+{
+    OWNED_MEM char *path = mem_printf("%s/last-backup", config->data_dir);
+    struct stat st;
+
+    return stat(path, &st) ? 0 : (int64_t)st.st_mtime * 1000;
+}

@@ -1,0 +1,13 @@
+/* copy_private - what a store and a replica share about generations (copy.h). */
+#ifndef KLAMM_CONTROLPLANE_STORE_COPY_PRIVATE_H
+#define KLAMM_CONTROLPLANE_STORE_COPY_PRIVATE_H
+
+#include <sqlite3.h>
+#include <stdint.h>
+
+/* The rows of store_begin_generation. Returns SQLite's status. */
+int store_write_generation(sqlite3 *db, int64_t now_ms, int64_t newest);
+/* Returns 0 if there is no such counter. */
+int64_t store_read_counter(sqlite3 *db, const char *name);
+
+#endif
