@@ -266,6 +266,7 @@ def klammds_of_the_last_release_are_upgraded_one_at_a_time():
         parts.children[name].terminate()
         parts.children[name].wait()
         parts.start_member(name)
+        until(lambda: find_member(parts.at(name), name).get("version", old) != old, 30, f"{name} is new")
         parts.at(name).await_standbys()
 
     def hand_over(name):
@@ -280,16 +281,15 @@ def klammds_of_the_last_release_are_upgraded_one_at_a_time():
                                           stdout=subprocess.PIPE).stdout.strip())
         parts.broker_program = parts.build / "klamm-broker"
         parts.start_all(lease_s=LONG_LEASE_S).create_cluster("old")
-        term = read_head(parts)["term"]
+        term, old = read_head(parts)["term"], find_member(parts, FIRST)["version"]
         parts.build = current
         upgrade("second")
         hand_over("second")
         assert read_head(parts)["term"] == term + 1
         parts.kill("agent-a")
         parts.start_agent("a")
-        if read_head(parts)["schema"] == find_member(parts, "third")["schemaVersion"]:
-            hand_over("third")  # the release drops what it does not know from the head
-            hand_over("second")
+        hand_over("third")  # the release drops what it does not know from the head
+        hand_over("second")
         upgrade("third")
         upgrade(FIRST)
         hand_over(FIRST)

@@ -29,7 +29,8 @@ struct klammd {
     /* The process, which is klammd or a command. */
     struct member *member; /* NULL: klammd is not running */
     struct store *store;
-    bool is_wanted, is_busy;
+    int64_t down_until_ms;
+    bool is_busy;
     jmp_buf restart;
     uint64_t cluster; /* the selected one */
     int64_t lease, lease_until_ms, pinned;
@@ -52,6 +53,7 @@ struct world {
     struct changes acknowledged;
     int64_t generations[CHANGES_MAX]; /* in which each change was acknowledged */
     int changes_n, depth;
+    int fault_rate; /* per 1,000 ticks */
     int64_t last_lease, restored_ms;
     bool has_faults;
 };

@@ -208,6 +208,34 @@ static void set_clock(struct world *w, struct klammd *wrong)
     }
 }
 
+/* etcd is restored, and only the klammd that was down when its snapshot was taken comes back soon. */
+static void return_to_snapshot(void *ctx, const struct sim_event *ev)
+{
+    struct world *w = ctx;
+
+    if (!w->has_faults || w->depth || w->etcds[1].cluster)
+        return;
+    for (int i = 0; i < KLAMMDS; i++) {
+        klammd_kill(&w->klammds[i]);
+        w->klammds[i].down_until_ms = i == ev->node ? 0 : sim_ms(&w->sim) + sim_between(&w->sim, 0, 20000);
+    }
+    restore_etcd(w, false);
+}
+
+static void kill_klammd(struct world *w, struct klammd *k)
+{
+    int64_t down_ms = sim_between(&w->sim, 0, 15000);
+
+    SIM_TRACE(&w->sim, "%s is killed", k->config.etcd.name);
+    klammd_kill(k);
+    k->down_until_ms = sim_ms(&w->sim) + down_ms;
+    if (!sim_chance(&w->sim, 300))
+        return;
+    model_etcd_copy(w, &w->snapshot, &w->etcds[0]);
+    sim_after(&w->sim, down_ms * 1000,
+              (struct sim_event){ .run = return_to_snapshot, .ctx = w, .node = (int32_t)(k - w->klammds) });
+}
+
 static void inject_fault(struct world *w)
 {
     struct klammd *k = &w->klammds[sim_between(&w->sim, 0, KLAMMDS - 1)];
@@ -216,9 +244,7 @@ static void inject_fault(struct world *w)
     if (choice < 35) {
         break_etcd(w, sim_between(&w->sim, 0, 99));
     } else if (choice < 52 && !k->is_busy) {
-        SIM_TRACE(&w->sim, "%s is killed", k->config.etcd.name);
-        klammd_kill(k);
-        k->is_wanted = false;
+        kill_klammd(w, k);
     } else if (choice < 60) {
         k->is_cut = true;
     } else if (choice < 66 && !w->depth) {
@@ -256,18 +282,17 @@ static void tick_klammd(void *ctx, const struct sim_event *ev)
     sim_after(&w->sim, sim_between(&w->sim, 1, 2000L * TICK_MS), *ev);
     for (int i = 0; i < ETCDS; i++)
         model_etcd_expire_leases(w, &w->etcds[i]);
-    k->is_wanted |= !w->has_faults || sim_chance(&w->sim, 5);
     k->is_cut &= w->has_faults && !sim_chance(&w->sim, 10);
     w->etcds[0].is_up |= !w->has_faults || sim_chance(&w->sim, 6);
     if (k->member && sim_ms(&w->sim) >= k->renewal_ms) {
         model_renew_lease(w, k);
         k->renewal_ms = sim_ms(&w->sim) + LEASE_MS / 6;
     }
-    if (k->is_wanted)
+    if (!w->has_faults || sim_ms(&w->sim) >= k->down_until_ms)
         klammd_run(w, k, klammd_tick);
-    if (sim_chance(&w->sim, 60))
-        klammd_run(w, k, sim_chance(&w->sim, 700) ? klammd_make_change : klammd_answer_agent);
-    if (w->has_faults && sim_chance(&w->sim, 12))
+    if (sim_chance(&w->sim, 120))
+        klammd_run(w, k, sim_chance(&w->sim, 400) ? klammd_make_change : klammd_answer_agent);
+    if (w->has_faults && sim_chance(&w->sim, w->fault_rate))
         inject_fault(w);
     (void)find_only_leader(w);
 }
@@ -352,6 +377,7 @@ static uint64_t run_seed(uint64_t seed, bool verbose)
     klammd_run(&w, &w.klammds[0], create_installation);
     run_for(&w, 2000);
     w.has_faults = true;
+    w.fault_rate = (int)sim_between(&w.sim, 2, 14);
     run_for(&w, FAULTS_MS);
     w.has_faults = false;
     model_etcd_done(&w.etcds[1]);

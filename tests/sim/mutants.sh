@@ -373,7 +373,7 @@ mutant tier-guesses-a-lost-epoch tier_sim 40000 $tier 's/return start < local_st
 
 copy=replicator/copy
 mutant election-ignores-agents election_sim 200 controlplane/ha/member.c 's/if (seen && lineage_has_lost/if (false \&\& seen \&\& lineage_has_lost/'
-mutant election-ignores-the-cluster election_sim 200 controlplane/ha/election.c 's/!c->head.cluster || c->head.cluster == c->cluster/true/'
+mutant election-ignores-the-cluster election_sim 117/400 controlplane/ha/election.c 's/!c->head.cluster || c->head.cluster == c->cluster/true/'
 mutant election-ignores-clocks election_sim 200 controlplane/ha/follower.c 's/e = fitness_check_clock(.*/e = ERR_OK;/'
 mutant import-keeps-the-generation election_sim 200 controlplane/ha/journal.c 's/if (!e && may_go_back)/if (!e \&\& !may_go_back)/'
 mutant database-replaced-without-a-copy election_sim 200 controlplane/ha/journal.c 's/e = verdict == LINEAGE_INCLUDED ? /e = true ? /'
