@@ -352,11 +352,14 @@ bool store_disk_has_room(const char *path)
 err_t store_open_database(const char *path, sqlite3 **ret, struct why *reterr)
 {
     err_t e = check_remains(path, reterr);
-    int fd = e ? -1 : open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    /* Closing a descriptor of an existing file would release the locks of this process's other connections.
+     */
+    int fd = e ? -1 : open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
     if (e)
         return e;
-    if (fd < 0 || fchmod(fd, 0600) < 0 || close(fd) < 0)
+    if ((fd < 0 ? errno != EEXIST : close(fd) < 0) || chmod(path, 0600) < 0 ||
+        faccessat(AT_FDCWD, path, R_OK | W_OK, AT_EACCESS) < 0)
         return why(reterr, err_from_errno(errno), "%s", strerror(errno));
     if (sqlite3_open_v2(path, ret, SQLITE_OPEN_READWRITE, NULL))
         return why(reterr, ERR_IO, "%s", *ret ? sqlite3_errmsg(*ret) : "out of memory");
