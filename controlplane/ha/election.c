@@ -54,7 +54,7 @@ bool election_was_removed(const struct control *c, const struct control_member *
 {
     const struct control_member *known = control_find_member(c, self->name);
 
-    return control_has_name(&c->removed, str_of(self->id)) &&
+    return control_has_name(&c->removed, str_make(self->id, strlen(self->id))) &&
            (!known || (*known->id && strcmp(known->id, self->id) != 0));
 }
 

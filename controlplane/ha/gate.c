@@ -174,16 +174,15 @@ static void route_stranded(struct held *h, int64_t now_ms)
 {
     struct gate *g = h->gate;
     const struct control_member *last = control_find_leader(&g->view.control);
+    bool asks_for_keys = h->kind == KIND_AGENT && str_is(h->request->path, UNLOCK_PATH) && offers_keys(g);
 
     if (h->kind != KIND_AGENT && last && strcmp(last->name, g->o.config->etcd.name) != 0 &&
         now_ms - g->last_leader_failed_ms >= LAST_LEADER_MS)
         forward_held(h, last);
-    else if (str_is(h->request->path, UNLOCK_PATH) && h->kind == KIND_AGENT && offers_keys(g))
-        serve_held(h);
-    else if (h->kind != KIND_API || !g->has_services)
+    else if (!asks_for_keys && (h->kind != KIND_API || !g->has_services))
         refuse_held(h, 503, g->view.trouble.text);
-    else if (h->is_change || may_read_copy(h, now_ms))
-        serve_held(h); /* the store refuses the change */
+    else if (asks_for_keys || h->is_change || may_read_copy(h, now_ms))
+        serve_held(h); /* the store refuses a change */
 }
 
 static void route_held(struct held *h, int64_t now_ms)

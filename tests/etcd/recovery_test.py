@@ -1,8 +1,10 @@
 """Replicated klammds on bad days: a restored or lost etcd, wrong clocks, hung and damaged disks, and removals."""
+import http.client
 import json
 import shutil
 import signal
 import sqlite3
+import ssl
 import subprocess
 import urllib.error
 import urllib.request
@@ -11,7 +13,7 @@ from pathlib import Path
 
 import boto3
 from botocore.config import Config
-from harness import ROOT, long, run, until
+from harness import ROOT, cluster_request, long, run, until
 from replicated import FIRST, Replicated
 from replicated_test import (
     LONG_LEASE_S,
@@ -21,6 +23,7 @@ from replicated_test import (
     create_configuration,
     list_configurations,
     read_head,
+    read_rows,
     refusal,
 )
 
@@ -181,6 +184,44 @@ def a_klammd_without_etcd_denies_nothing_and_gives_no_secret_to_users():
 
 
 @long
+def without_etcd_a_node_gets_only_its_own_keys_that_are_not_revoked():
+    def find_keys():
+        """Returns {(node, cluster's UUID): request} for the brokers."""
+        documents = [json.loads(text) for _, text in read_rows(parts.database("second"))["resource"]]
+        return {(name.split()[1], name.split("/")[0]): {"id": name.split()[0], "keyId": entries[0]["id"]}
+                for d in documents if isinstance(d, dict) and d.get("managed")
+                for name, entries in d["volumes"].items() if "/broker-" in name}
+
+    def count_keys(node, request):
+        data = parts.dir / "agents" / node
+        tls = ssl.create_default_context(cafile=data / "identity/ca.crt")
+        tls.load_cert_chain(data / "identity/agent.crt", data / "identity/agent.key")
+        body = {"installation": (data / "installation").read_text().strip(), "processes": [request]}
+        with closing(http.client.HTTPSConnection("127.0.0.1", parts.ports["second"] + 2, context=tls)) as connection:
+            connection.request("POST", "/agent/v1/unlock", json.dumps(body))
+            response = connection.getresponse()
+            return response.status, len(json.load(response).get("keys", []))
+    with Replicated().start_all() as parts:
+        parts.await_agents()
+        kms, uuids = parts.sdk(FIRST, "kms", attempts=10), {}
+        for name in ("enabled", "disabled"):
+            key, request = kms.create_key()["KeyMetadata"]["Arn"], cluster_request(name)
+            request["EncryptionInfo"]["EncryptionAtRest"] = {"DataVolumeKMSKeyId": key}
+            uuids[name] = parts.sdk(FIRST, attempts=10).create_cluster(**request)["ClusterArn"].split("/")[-1]
+        keys = until(lambda: len(found := find_keys()) == 6 and found, 30, "the standby has the keys")
+        kms.disable_key(KeyId=key)
+        parts.kill("agent-c")
+        until(lambda: not parts.klamm("node", "remove", "agent-c", "--data-is-lost", ok=False).returncode, 60, "removal")
+        await_equal_databases(parts, *NAMES)
+        parts.kill("etcd1")
+        until(lambda: get_readiness(parts, "second") == 503, 30, "it has lost etcd")
+        assert count_keys("agent-a", keys["agent-a", uuids["enabled"]]) == (200, 1)
+        assert count_keys("agent-a", keys["agent-a", uuids["disabled"]]) == (200, 0)
+        assert count_keys("agent-a", keys["agent-b", uuids["enabled"]]) == (200, 0)
+        assert count_keys("agent-c", keys["agent-c", uuids["enabled"]]) == (410, 0)
+
+
+@long
 def a_leader_whose_clock_jumps_is_replaced():
     with Replicated().start_all(agents=False) as parts:
         library, clock = parts.dir / "wall_clock.so", parts.dir / "off_by"
@@ -303,4 +344,5 @@ if __name__ == "__main__":
          a_lost_etcd_is_rebuilt_from_the_newest_copy, a_klammd_without_etcd_denies_nothing_and_gives_no_secret_to_users,
          a_leader_whose_clock_jumps_is_replaced, a_leader_whose_disk_hangs_is_replaced,
          a_standby_replaces_its_damaged_database, agents_stay_with_a_klammd_that_is_restored_on_a_standby,
-         klammds_of_the_last_release_are_upgraded_one_at_a_time], together=2)
+         klammds_of_the_last_release_are_upgraded_one_at_a_time,
+         without_etcd_a_node_gets_only_its_own_keys_that_are_not_revoked], together=2)

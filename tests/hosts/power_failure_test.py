@@ -47,7 +47,7 @@ def await_service(cluster, marker):
     client = cluster.klamm.client
     until(lambda: marker.decode() in client.run(*kcat, "-C", "-e", ok=False).stdout, 120, "the record is read", 0.5)
     client.write("/root/record", "new")
-    until(lambda: not client.run(*kcat, "-P", "-X", "acks=all", "/root/record", ok=False).returncode, 60, "a write", 0.5)
+    until(lambda: not client.run(*kcat, "-P", "-X", "acks=all", "/root/record", ok=False).returncode, 60, "a write")
     return time.monotonic() - began
 
 

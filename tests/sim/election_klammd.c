@@ -248,7 +248,8 @@ void klammd_tick(struct world *w, struct klammd *k)
     struct why reason;
 
     if (!k->member)
-        SIM_CHECK(&w->sim, !member_new(&k->config, sealing_key, &k->member, &reason), "%s", reason.text);
+        (void)member_new(&k->config, sealing_key, &k->member, &reason);
+    SIM_CHECK(&w->sim, k->member, "%s cannot start: %s", k->config.etcd.name, reason.text);
     if (k->pinned && k->pinned != lease_get(NULL))
         restart_now("the leader's lease has ended");
     if (now_ms >= k->step_ms)

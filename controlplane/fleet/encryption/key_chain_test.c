@@ -82,6 +82,24 @@ static void a_backup_yields_later_keys_and_no_earlier_ones(void **state)
     assert_true(recovers(s, &volume, &first));
 }
 
+static void a_late_recovery_starts_from_the_earlier_seed(void **state)
+{
+    struct store *s = *state;
+    json_auto_t *earlier = back_up(s);
+    struct generated lost = generate(s);
+
+    store_begin(s);
+    store_put_document(s, DOCUMENT_KEY_CHAIN, "", json_deep_copy(earlier));
+    stores_commit(s);
+    (void)generate(s);
+    store_begin(s);
+    store_begin_generation(s, 1000, 0);
+    key_chain_recover_from(s, earlier, 1000);
+    key_chain_prepare(s, sealing, 1000);
+    stores_commit(s);
+    assert_true(recovers(s, &volume, &lost));
+}
+
 static void destroyed_keys_are_not_recovered(void **state)
 {
     struct store *s = *state;
@@ -126,6 +144,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_backup_yields_later_keys_and_no_earlier_ones, open_store,
+                                        close_store),
+        cmocka_unit_test_setup_teardown(a_late_recovery_starts_from_the_earlier_seed, open_store,
                                         close_store),
         cmocka_unit_test_setup_teardown(destroyed_keys_are_not_recovered, open_store, close_store),
         cmocka_unit_test_setup_teardown(malformed_identifiers_are_refused, open_store, close_store),
