@@ -125,5 +125,9 @@ UNIT
     tar -C "$root" -rf "$name.tar" --owner=klammd:0 --group=root:0 etc/klamm/etcd
     echo "wrote $directory/$name.tar"
 done
-echo "on each host, run: tar -C / -xf NAME.tar && systemctl daemon-reload && systemctl restart etcd"
+if [ -n "$replaced" ]; then
+    echo "on $replaced only, continue with the steps that \`klammd etcd replace-member\` has printed"
+else
+    echo "on each host, run: tar -C / -xf NAME.tar && systemctl daemon-reload && systemctl restart etcd"
+fi
 echo "endpoints: $endpoints"

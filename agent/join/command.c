@@ -16,6 +16,7 @@
 #include "api/agent/join_token.h"
 #include "common/clock.h"
 #include "common/fs.h"
+#include "common/json.h"
 #include "common/service.h"
 
 /* What the service of the packages has (scripts/systemd/klamm-agent.service). */
@@ -24,6 +25,7 @@
 #define SERVICE_CA_DIR "/etc/klamm"
 
 enum { ANSWER_S = 10, CLOCKS_APART_MINUTES = 5, HOST_BYTES = 256, PEM_BYTES_MAX = 1 << 16 };
+enum { STATUS_UNAVAILABLE = 503 };
 
 struct joining {
     const char *name, *zone, *data_dir;
@@ -89,6 +91,8 @@ static err_t try_server(struct joining *j, const char *server, struct why *reter
 
     json_decref(nothing);
     http_hang_up(j->http); /* from here on it must show a certificate of that authority */
+    if (!e && status == STATUS_UNAVAILABLE && json_get_text(answer, "message"))
+        e = why(reterr, ERR_AGAIN, "%s: %s", url, json_get_text(answer, "message"));
     if (!e)
         e = check_authority(j, url, answer, reterr);
     if (!e)

@@ -15,7 +15,7 @@ import urllib.error
 from pathlib import Path
 
 from etcd_servers import ETCD_FILES, EtcdFiles, encode
-from harness import BUILD, ZONES, long, random_subnet, run, until
+from harness import BUILD, ZONES, Parts, long, random_subnet, run, until
 from replicated import FIRST, Replicated
 
 MIB = 1 << 20
@@ -82,6 +82,8 @@ def the_files_restart_etcd_and_never_replace_its_ca():
         assert unit["Unit"]["After"] == "network-online.target" and unit["Unit"]["StartLimitIntervalSec"] == "0"
         assert unit["Service"]["Restart"] == "always" and unit["Service"]["Type"] == "exec"
         assert "not one of the hosts" in refuse("--replace", "b", home, "a=127.0.0.1")
+        printed = subprocess.check_output([ETCD_FILES, "--replace", "a", home, "a=127.0.0.1"], text=True)
+        assert "on a only" in printed and "each host" not in printed, printed
         (home / "ca.crt").rename(home / "kept")
         assert "ca.crt is missing" in refuse(home, "a=127.0.0.1")
         (home / "kept").rename(home / "ca.crt")
@@ -125,7 +127,8 @@ def the_commands_work_without_klammd_while_etcd_loses_its_members():
         data = snapshot.read_bytes()
         assert hashlib.sha256(data[:-32]).digest() == data[-32:] and b"x" * MIB in data
         assert snapshot.stat().st_mode & 0o777 == 0o600
-        assert "not a regular file" in run_etcd(parts, "snapshot", parts.dir, ok=False)
+        for path in (parts.dir, "-"):
+            assert "not a regular file" in run_etcd(parts, "snapshot", path, ok=False)
 
 
 def a_damaged_snapshot_replaces_nothing():
@@ -158,6 +161,32 @@ def a_damaged_snapshot_replaces_nothing():
             assert done.returncode == 1 and expected in done.stderr, (messages, done)
             assert snapshot.read_text() == "older" and list(snapshot.parent.iterdir()) == [snapshot]
         server.shutdown()
+
+
+def a_loopback_address_is_refused_among_members_on_other_machines():
+    class Gateway(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):  # noqa: N802
+            self.rfile.read(int(self.headers["Content-Length"]))
+            paths.append(self.path)
+            self.send_response(200)
+            self.end_headers()
+            member = {"ID": "2", "name": "a", "peerURLs": ["https://192.0.2.1:2380"], "clientURLs": [url]}
+            self.wfile.write(json.dumps({"header": {"cluster_id": "1", "member_id": "2"}, "leader": "2",
+                                         "members": [member]}).encode())
+
+        def log_message(self, *_):
+            pass
+
+    paths = []
+    with Parts() as parts, http.server.HTTPServer(("127.0.0.1", 0), Gateway) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        url, config = f"http://127.0.0.1:{server.server_port}", parts.dir / "klammd.yaml"
+        config.write_text(f"{config.read_text()}etcd:\n  name: a\n  endpoints: [\"{url}\"]\n")
+        done = subprocess.run([BUILD / "klammd", "etcd", "replace-member", "a=127.0.0.1", "--config", config],
+                              capture_output=True, text=True, check=False)
+        server.shutdown()
+    assert done.returncode == 1 and "cannot reach the loopback address" in done.stderr, done
+    assert not any(path.endswith(("/add", "/remove")) for path in paths), paths
 
 
 @long
@@ -253,6 +282,20 @@ def two_lost_members_of_five_are_replaced_after_an_interruption():
 
 
 @long
+def a_joining_node_is_shown_why_klammd_is_unavailable():
+    with Replicated() as parts:
+        parts.start_etcd()
+        parts.start_klammd()
+        parts.convert()
+        token = until(lambda: parts.klamm("node", "token", ok=False).stdout.strip(), 30, "klammd leads")
+        parts.kill("etcd1")
+        until(lambda: parts.status().get("reason"), 30, "klammd has lost etcd")
+        done = subprocess.run([BUILD / "klamm-agent", "join", token, "--zone", "us-east-1a", "--no-start",
+                               "--data-dir", parts.dir / "node"], capture_output=True, text=True, check=False)
+        assert done.returncode == 1 and "etcd" in done.stderr and "not klammd" not in done.stderr, done
+
+
+@long
 def maintenance_keeps_the_quorum_of_etcd():
     def start_maintenance(zone, *options, ok=True):
         done = parts.klamm("node", "maintenance", "start", f"agent-{zone}", *options, ok=ok)
@@ -295,4 +338,6 @@ if __name__ == "__main__":
          the_files_restart_etcd_and_never_replace_its_ca, an_endpoint_of_another_cluster_is_named_and_left_alone,
          defragmenting_keeps_the_leading_klammd_and_clears_the_alarm, defragmenting_fails_if_the_data_exceeds_the_quota,
          a_lost_member_is_replaced_at_its_address_and_at_a_new_one,
-         two_lost_members_of_five_are_replaced_after_an_interruption, maintenance_keeps_the_quorum_of_etcd], together=2)
+         two_lost_members_of_five_are_replaced_after_an_interruption, maintenance_keeps_the_quorum_of_etcd,
+         a_joining_node_is_shown_why_klammd_is_unavailable,
+         a_loopback_address_is_refused_among_members_on_other_machines], together=2)

@@ -29,6 +29,11 @@ static bool is_ipv4(const char *text)
     return inet_pton(AF_INET, text, &a) == 1 && a.s_addr != INADDR_ANY;
 }
 
+static bool is_loopback(const char *address)
+{
+    return str_has_prefix(str_of(address), "127.");
+}
+
 /* Returns NULL unless the member has the peer URL that etcd-files would give it. */
 static char *copy_address(const struct etcd_server *member)
 {
@@ -91,6 +96,9 @@ static err_t check_request(const struct etcd_survey *s, const struct replacement
             return why(reterr, ERR_UNSUPPORTED,
                        "the member %s was not set up with etcd-files; use the tools that manage this etcd",
                        etcd_name_server(at));
+        if (at->has_quorum && address && is_loopback(r->address) && !is_loopback(address))
+            return why(reterr, ERR_INVALID, "the other members cannot reach the loopback address %s",
+                       r->address);
     }
     if (!old && !has_vacancy(s))
         return why(reterr, ERR_NOT_FOUND, "etcd has no member named '%s'; see `klammd etcd status`", r->name);

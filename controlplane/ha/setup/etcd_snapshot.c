@@ -93,7 +93,7 @@ err_t setup_save_snapshot(const struct setup_options *o, struct etcd_survey *s, 
     struct stat old;
     err_t e;
 
-    if (!*d.path || (!lstat(d.path, &old) && !S_ISREG(old.st_mode)))
+    if (!*d.path || strcmp(d.path, "-") == 0 || (!lstat(d.path, &old) && !S_ISREG(old.st_mode)))
         return why(reterr, ERR_INVALID, "'%s' is not a regular file", d.path);
     if (!s->best)
         return etcd_check_quorum(s, reterr);
