@@ -279,10 +279,11 @@ static bool is_allocated(void *ctx, const char *text)
     return false;
 }
 
-static void on_address_checked(void *ctx, const char *text)
+static void on_address_checked(void *ctx, const char *text, bool is_superseded)
 {
     struct agent *a = ctx;
 
+    a->process_options.is_node_address_superseded = is_superseded;
     if (strcmp(a->join.facts.address, text) != 0) {
         (void)snprintf(a->join.facts.address, sizeof(a->join.facts.address), "%s", text);
         on_changed(a);

@@ -1,4 +1,5 @@
 /* The command line of klamm-agent. */
+#include <arpa/inet.h>
 #include <getopt.h>
 #include <stdlib.h>
 #include <string.h>
@@ -86,14 +87,30 @@ static bool take_fact(char to[AGENT_FACT_MAX])
     return *optarg && snprintf(to, AGENT_FACT_MAX, "%s", optarg) < AGENT_FACT_MAX;
 }
 
+/* A socket can be bound to a wildcard or multicast address, but nobody can connect to it. */
+static bool is_unicast(const char *address)
+{
+    struct in6_addr v6;
+    struct in_addr v4;
+
+    if (inet_pton(AF_INET, address, &v4) == 1)
+        return v4.s_addr != INADDR_ANY && v4.s_addr != INADDR_BROADCAST && !IN_MULTICAST(ntohl(v4.s_addr));
+    return inet_pton(AF_INET6, address, &v6) == 1 && !IN6_IS_ADDR_UNSPECIFIED(&v6) &&
+           !IN6_IS_ADDR_MULTICAST(&v6);
+}
+
 static bool take_address(struct agent *a)
 {
     static const char name[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-.";
     size_t n = strlen(optarg);
 
     a->configured_address = optarg;
-    return net_family(optarg) ||
-           (n < AGENT_FACT_MAX && strspn(optarg, name) == n && strspn(optarg, "0123456789.") < n);
+    if (is_unicast(optarg) ||
+        (n < AGENT_FACT_MAX && strspn(optarg, name) == n && strspn(optarg, "0123456789.") < n))
+        return true;
+    fprintf(stderr, "klamm-agent: --address: '%s' must be one IP address of this node, or its DNS name\n",
+            optarg);
+    return false;
 }
 
 static bool parse_option(struct agent *a, int c)

@@ -16,7 +16,7 @@ bool address_is_routable(const char *address)
 }
 
 /* The current address has priority, because DNS servers rotate their answers. */
-static const char *find_named(const struct address_choice *c, const struct address_survey *s)
+const char *address_find_named(const struct address_choice *c, const struct address_survey *s)
 {
     const char *first = NULL;
 
@@ -36,10 +36,10 @@ static const char *find_candidate(const struct address_choice *c, const struct a
                                   int64_t *ret_wait_ms)
 {
     bool has_current = json_object_get(s->held, c->address);
-    const char *named = find_named(c, s);
+    const char *named = address_find_named(c, s);
 
     *ret_wait_ms = 0;
-    if (s->fixed)
+    if (s->fixed && (s->has_fixed || strcmp(s->fixed, c->address) != 0))
         return s->has_fixed || !has_current ? s->fixed : NULL;
     if (!c->address[0])
         return named ? named : s->routed;
@@ -57,7 +57,7 @@ bool address_choice_update(struct address_choice *c, const struct address_survey
 {
     int64_t wait_ms;
     const char *candidate = find_candidate(c, s, &wait_ms), *interface;
-    bool has_changed;
+    bool is_due, has_changed;
 
     if (!candidate || strcmp(candidate, c->address) == 0)
         candidate = "";
@@ -65,7 +65,9 @@ bool address_choice_update(struct address_choice *c, const struct address_survey
         (void)snprintf(c->candidate, sizeof(c->candidate), "%s", candidate);
         c->candidate_since_ms = s->now_ms;
     }
-    has_changed = c->candidate[0] && s->now_ms - c->candidate_since_ms >= wait_ms;
+    is_due = c->candidate[0] && s->now_ms - c->candidate_since_ms >= wait_ms;
+    c->is_superseded = is_due && s->fixed && strcmp(c->candidate, s->fixed) != 0;
+    has_changed = is_due && !c->is_superseded;
     if (has_changed) {
         memcpy(c->address, c->candidate, sizeof(c->address));
         c->candidate[0] = c->interface[0] = '\0';

@@ -3,7 +3,7 @@
  * A change restarts the node's processes in `host` mode, so it needs a reason:
  *
  *   A1  An IP address given with --address replaces the current one once the node has it, and is never
- *       replaced itself.
+ *       replaced itself. It is marked as superseded while A4 would replace it.
  *   A2  A name given with --address selects an address that the node has and that the name resolves to.
  *   A3  Otherwise the node keeps its address for as long as it has it, whatever its routes say.
  *   A4  A node that has lost its address takes the one from which it reaches klammd.
@@ -27,6 +27,7 @@ struct address_choice {
     char interface[IF_NAMESIZE]; /* where it was last seen; "": unknown */
     char candidate[ADDRESS_BYTES]; /* "": none */
     int64_t candidate_since_ms;
+    bool is_superseded; /* A1 */
 };
 
 struct address_survey {
@@ -40,6 +41,9 @@ struct address_survey {
 
 /* Returns whether c->address has changed. */
 bool address_choice_update(struct address_choice *c, const struct address_survey *s);
+
+/* Returns the address that A2 selects, or NULL if there is none. */
+const char *address_find_named(const struct address_choice *c, const struct address_survey *s);
 
 /* Whether other machines could reach the address: it is neither loopback nor link-local. */
 bool address_is_routable(const char *address);

@@ -109,6 +109,22 @@ static void a_configured_address_is_taken_once_it_is_there_and_never_replaced(vo
                         "192.168.0.2");
 }
 
+static void a_configured_address_is_superseded_while_another_has_taken_its_place(void **state)
+{
+    struct world w = start_at_old_address();
+
+    (void)state;
+    w.survey.fixed = "10.0.0.5";
+    (void)observe(&w, "{}", NULL, 60000);
+    (void)observe(&w, "{" OTHER "}", "192.168.0.2", 60000);
+    (void)observe(&w, "{" NEW "}", "10.0.0.9", ADDRESS_SETTLE_MS - 1000);
+    assert_false(w.choice.is_superseded);
+    assert_string_equal(observe(&w, "{" NEW "}", "10.0.0.9", 0), "10.0.0.5");
+    assert_true(w.choice.is_superseded);
+    (void)observe(&w, "{" OLD "," NEW "}", "10.0.0.9", 0);
+    assert_false(w.choice.is_superseded);
+}
+
 static void a_name_selects_an_address_that_the_node_has(void **state)
 {
     struct world w = start_at_old_address();
@@ -129,4 +145,5 @@ TEST_MAIN(TEST(the_first_address_is_taken_at_once),
           TEST(another_interface_takes_over_only_after_a_long_absence),
           TEST(a_local_address_replaces_no_other),
           TEST(a_configured_address_is_taken_once_it_is_there_and_never_replaced),
+          TEST(a_configured_address_is_superseded_while_another_has_taken_its_place),
           TEST(a_name_selects_an_address_that_the_node_has))

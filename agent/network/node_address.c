@@ -20,7 +20,7 @@ struct node_address {
     char *path;
     struct address_choice choice;
     char stored[FILE_BYTES_MAX]; /* the content of the file */
-    bool is_missing;
+    bool is_missing, is_name_wrong;
     struct loop_timer check;
     struct jobs *pool;
     struct job lookup; /* owns the next two while it runs; no check is scheduled then */
@@ -64,6 +64,18 @@ static void log_absence(struct node_address *a, const char *address, bool is_mis
     a->is_missing = is_missing;
 }
 
+static void log_wrong_name(struct node_address *a, bool is_wrong)
+{
+    const char *first = json_string_value(json_array_get(a->named, 0));
+
+    if (is_wrong && !a->is_name_wrong)
+        log_event(LOG_WARN, "node_name_wrong",
+                  "name=%s resolves_to=%s address=%s reason=\"the name given with --address does not lead "
+                  "to this node, so clients may not reach its brokers\"",
+                  a->name, first ? first : "nothing", a->choice.address);
+    a->is_name_wrong = is_wrong;
+}
+
 static void update_choice(struct node_address *a)
 {
     json_auto_t *held = interfaces_map_addresses();
@@ -78,6 +90,15 @@ static void update_choice(struct node_address *a)
         log_event(LOG_WARN, "node_address_changed", "from=%s to=%s", before.address, a->choice.address);
         own_end_connections(interfaces_have);
     }
+    if (a->choice.is_superseded && !before.is_superseded) {
+        log_event(LOG_ERROR, "node_address_superseded",
+                  "address=%s by=%s reason=\"brokers and controllers stop until the address returns, or "
+                  "until you change or remove --address\"",
+                  a->choice.address, a->choice.candidate);
+        own_end_connections(interfaces_have);
+    }
+    if (a->name && held)
+        log_wrong_name(a, !address_find_named(&a->choice, &survey));
     if (a->fixed)
         log_absence(a, a->fixed, !survey.has_fixed);
     else if (held && a->choice.address[0])
@@ -85,7 +106,7 @@ static void update_choice(struct node_address *a)
     a->routed[0] = '\0';
     store_choice(a);
     loop_timer_in(a->o.loop, &a->check, CHECK_MS);
-    a->o.checked(a->o.ctx, a->choice.address);
+    a->o.checked(a->o.ctx, a->choice.address, a->choice.is_superseded);
 }
 
 static void run_lookup(struct job *j)
@@ -109,7 +130,7 @@ static void finish_lookup(struct job *j)
 static bool needs_lookup(const struct node_address *a)
 {
     if (a->fixed)
-        return false;
+        return a->is_missing;
     return !a->choice.address[0] || a->is_missing || a->choice.candidate[0] ||
            (a->name && loop_now_ms(a->o.loop) - a->looked_up_ms >= RESOLVE_MS);
 }

@@ -20,7 +20,7 @@ struct node_address_options {
     const char *configured; /* --address: an IP address, a name, or NULL */
     bool (*is_allocated)(void *ctx, const char *address); /* whether it belongs to a process */
     /* Called after every check, about once a second and first from node_address_new. "": none is known. */
-    void (*checked)(void *ctx, const char *address);
+    void (*checked)(void *ctx, const char *address, bool is_superseded);
     void *ctx;
 };
 

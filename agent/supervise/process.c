@@ -305,6 +305,7 @@ void process_follow_address(struct process *p)
 {
     enum relocation_action action = process_host_decide(p);
 
+    process_host_restore(p);
     if (action == RELOCATION_NOTHING)
         return;
     if (action == RELOCATION_LAUNCH) {

@@ -40,6 +40,7 @@ struct process_options {
     struct isolation isolation; /* zero: off */
     const char *interface; /* for addresses of their own (agent/network/addresses.h); NULL: found */
     const char *node_address; /* the node's current one, "" or NULL if unknown; changes in place */
+    bool is_node_address_superseded; /* agent/network/address_choice.h */
     void (*changed)(void *ctx); /* what is seen of some process changed */
     void *ctx;
 };
@@ -55,7 +56,7 @@ struct process *process_free(struct process *p);
 void process_want(struct process *p, struct wanted_process *w);
 /* Uses the key that its volume is waiting for, if it is among the `keys` of a poll response. */
 void process_take_key(struct process *p, const json_t *keys);
-/* Checks the node's addresses, and acts as relocation.h says. */
+/* Checks the node's addresses: adds the process's own again if it is gone, or acts as relocation.h says. */
 void process_follow_address(struct process *p);
 void process_shutdown(struct process *p);
 /* Right after process_new: postpones the launch of a process that has access files, which may be outdated,

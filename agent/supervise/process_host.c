@@ -29,9 +29,10 @@ err_t process_host_prepare(struct process *p, struct why *reterr)
     if (!p->host.is_waiting)
         return e;
     (void)snprintf(p->reason, sizeof(p->reason),
-                   "the node does not have the address %s; waiting for it to return, or for klammd to learn "
-                   "the node's new address",
-                   p->wanted.host);
+                   "the node does not have the address %s; waiting for it to return, or for %s",
+                   p->wanted.host,
+                   p->o->is_node_address_superseded ? "a change of the agent's --address"
+                                                    : "klammd to learn the node's new address");
     log_event(LOG_WARN, "process_needs_address", "id=%s address=%s", p->wanted.id, p->wanted.host);
     return why(reterr, ERR_AGAIN, "%s", p->reason);
 }
@@ -39,6 +40,18 @@ err_t process_host_prepare(struct process *p, struct why *reterr)
 bool process_owns_address(const struct process *p, const char *address)
 {
     return !p->wanted.host && strcmp(p->wanted.address, address) == 0 && address_is_routable(address);
+}
+
+void process_host_restore(const struct process *p)
+{
+    const char *address = p->wanted.address;
+    struct why reason;
+
+    if (p->pidfd.fd < 0 || p->wanted.gone || p->wanted.stopped || !process_owns_address(p, address) ||
+        interfaces_have(address))
+        return;
+    if (address_hold(p->dir, address, p->o->interface, &reason) == ERR_OK)
+        log_event(LOG_WARN, "address_restored", "id=%s address=%s", p->wanted.id, address);
 }
 
 static void swap_hosts(struct wanted_process *a, struct wanted_process *b)
@@ -71,10 +84,10 @@ enum relocation_action process_host_decide(const struct process *p)
 
     if (!p->wanted.host)
         return RELOCATION_NOTHING;
-    return relocation_decide(&(struct relocation_view){ .node = get_node_address(p), .wanted = p->wanted.host,
-                                                        .launched = runs ? p->host.launched : NULL,
-                                                        .is_waiting = p->host.is_waiting,
-                                                        .is_held = interfaces_have });
+    return relocation_decide(&(struct relocation_view){
+        .node = get_node_address(p), .wanted = p->wanted.host, .launched = runs ? p->host.launched : NULL,
+        .is_waiting = p->host.is_waiting, .is_held = interfaces_have,
+        .is_superseded = p->o->is_node_address_superseded });
 }
 
 bool process_host_is_missing(const struct process *p)

@@ -17,6 +17,9 @@ struct process_host {
 err_t process_host_hold(struct process *p, struct why *reterr);
 /* The same before a launch. ERR_AGAIN: the node does not have the address. */
 err_t process_host_prepare(struct process *p, struct why *reterr);
+/* Adds a running process's own address again if it was removed, as by a restart of the network.
+ * A failure is not logged, because the periodic process_host_hold reports it. */
+void process_host_restore(const struct process *p);
 
 /* Takes the node's new address, with the properties that contain it, from a desired state of the same
  * revision. Returns whether it did. */

@@ -26,6 +26,7 @@ struct relocation_view {
     const char *launched; /* where it listens; NULL: it does not run */
     bool is_waiting;      /* its launch is waiting for `wanted` */
     bool (*is_held)(const char *address);
+    bool is_superseded; /* the node has replaced `node`, but must report it because of --address */
 };
 
 enum relocation_action relocation_decide(const struct relocation_view *v);

@@ -36,7 +36,7 @@ static void a_process_follows_only_an_address_that_has_been_replaced(void **stat
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         struct relocation_view v = { cases[i].node, cases[i].wanted, cases[i].launched, cases[i].is_waiting,
-                                     is_held };
+                                     is_held, false };
 
         held = cases[i].held;
         if (relocation_decide(&v) != cases[i].expected)
@@ -44,4 +44,16 @@ static void a_process_follows_only_an_address_that_has_been_replaced(void **stat
     }
 }
 
-TEST_MAIN(TEST(a_process_follows_only_an_address_that_has_been_replaced))
+static void a_process_stops_when_its_fixed_address_is_superseded(void **state)
+{
+    struct relocation_view v = { "a", "a", "a", false, is_held, true };
+
+    (void)state;
+    held = "b";
+    assert_int_equal(relocation_decide(&v), RELOCATION_RESTART_QUICKLY);
+    held = "ab";
+    assert_int_equal(relocation_decide(&v), RELOCATION_NOTHING);
+}
+
+TEST_MAIN(TEST(a_process_follows_only_an_address_that_has_been_replaced),
+          TEST(a_process_stops_when_its_fixed_address_is_superseded))

@@ -1,7 +1,7 @@
 """Nodes that change their addresses in `host` mode, with encrypted volumes, security groups and TLS clients.
 
 The tests share one installation and its cluster, in this order; each may be named alone. With --no-domain, the
-installation has no `brokers.domain`, and other tests run.
+installation has no `brokers.domain`, and other tests run. With --subnets, it is in `addresses` mode.
 """
 import itertools
 import json
@@ -257,6 +257,38 @@ def healthy_processes_move_to_new_addresses_one_at_a_time(cluster: Cluster) -> s
     return f"silent for {silence:.2f} s; {traffic.told()}"
 
 
+def a_node_whose_fixed_address_is_replaced_stops_its_processes(cluster: Cluster) -> str:
+    def run_doctor() -> str:
+        return klamm.client.run("klamm", "doctor", env=klamm.environment, ok=False).stdout
+
+    klamm, host = cluster.klamm, cluster.klamm.lab["b-1"]
+    restart_agents({host: f"--address {host.address}"})
+    read_bootstrap(cluster)
+    with Traffic(cluster) as traffic:
+        fixed = host.address
+        change_addresses({host: next(UNUSED)})
+        until(lambda: not host.runs("klamm-broker"), 30, "its processes have stopped", 0.2)
+        until(lambda: "agent's --address" in run_doctor(), 30, "doctor names the cause", 0.5)
+        assert count_events(host, "node_address_superseded") == 1
+        wait_for_acknowledgements(traffic)
+        change_addresses({host: fixed})
+        until(lambda: listens_at_its_address(host) and are_all_running(cluster), 30, "its processes are back", 0.5)
+        until(traffic.healthy, 60, "all replicas are in sync", 0.5)
+    return traffic.told()
+
+
+def mistakes_in_the_address_option_are_named(cluster: Cluster) -> None:
+    host = cluster.klamm.lab["a-1"]
+    for value in ("0.0.0.0", "::", "224.0.0.1", f"{host.address}/16", f"{host.address}:9092"):
+        done = host.run("klamm-agent", "--address", value, ok=False)
+        assert done.returncode == 2 and f"--address: '{value}' must be" in done.stderr, done
+    before = count_events(host, "node_name_wrong")
+    host.write("/etc/hosts", f"{host.lab.names}127.0.1.1 a.lab\n")
+    restart_agents({host: "--address a.lab"})
+    until(lambda: count_events(host, "node_name_wrong name=a.lab resolves_to=127.0.1.1"), 30, "the agent warns")
+    assert count_events(host, "node_name_wrong") == before + 1 and listens_at_its_address(host)
+
+
 def publish_name(cluster: Cluster, host: Host) -> None:
     for other in (host, cluster.klamm.client):
         other.write("/etc/hosts", f"{host.lab.names}{host.address} a.lab\n")
@@ -287,16 +319,36 @@ def bootstrap_strings_and_certificates_follow_without_a_domain(cluster: Cluster)
     klamm.klamm("topic", "create", "plain", "afterwards", "--partitions", "3", "--replicas", "3")
 
 
+def allocated_addresses_return_after_a_restart_of_the_network(cluster: Cluster) -> str:
+    host = cluster.klamm.lab["a-1"]
+    allocated = {address for address in list_addresses(host) if address.endswith("/32")}
+    assert len(allocated) == 2, allocated
+    with Traffic(cluster) as traffic:
+        for address in (host.address, f"{NETWORK}.1.200"):
+            began = time.monotonic()
+            change_addresses({host: address})
+            until(lambda: allocated <= set(list_addresses(host)), 40, "the addresses are back", 0.1)
+            assert time.monotonic() - began < 5
+            wait_for_acknowledgements(traffic)
+        until(traffic.healthy, 60, "all replicas are in sync", 0.5)
+    assert set(list_addresses(host)) == {f"{host.address}/16", *allocated}
+    return traffic.told()
+
+
 WITH_DOMAIN = (a_flapping_or_multi_homed_node_restarts_nothing, nodes_change_their_addresses_one_at_a_time,
                all_nodes_change_their_addresses_together, an_operation_survives_a_change_of_address,
                an_address_that_an_earlier_release_added_is_removed)
 WITHOUT_DOMAIN = (healthy_processes_move_to_new_addresses_one_at_a_time,
-                  bootstrap_strings_and_certificates_follow_without_a_domain)
+                  a_node_whose_fixed_address_is_replaced_stops_its_processes,
+                  mistakes_in_the_address_option_are_named, bootstrap_strings_and_certificates_follow_without_a_domain)
+TESTS = {"": WITH_DOMAIN, "--no-domain": WITHOUT_DOMAIN,
+         "--subnets": (allocated_addresses_return_after_a_restart_of_the_network,)}
 
 if __name__ == "__main__":
     assert os.getuid() == 0, "a lab needs root"
-    has_domain = "--no-domain" not in sys.argv
-    sys.argv = [word for word in sys.argv if word != "--no-domain"]
-    with Lab("klammd", *NODES, "client") as lab, OnHosts(lab, has_domain) as installation:
+    mode = next((word for word in sys.argv if word in TESTS), "")
+    sys.argv = [word for word in sys.argv if word != mode]
+    with (Lab("klammd", *NODES, "client") as lab,
+          Installation(lab) if mode == "--subnets" else OnHosts(lab, mode != "--no-domain") as installation):
         made = Cluster(installation, "orders")
-        run([of(made, test) for test in (WITH_DOMAIN if has_domain else WITHOUT_DOMAIN)])
+        run([of(made, test) for test in TESTS[mode]])

@@ -23,4 +23,5 @@ for tests in lab_test.py hosts_test.py security_groups_test.py health_test.py ma
     "$python" "$tests" || bad=1
 done
 "$python" address_test.py --no-domain || bad=1
+"$python" address_test.py --subnets || bad=1
 exit $bad
