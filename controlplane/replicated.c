@@ -187,7 +187,7 @@ static bool adapt_services(void *ctx, const struct member_view *view)
         store_hold(api->store, view->trouble.text);
     if (view->role == MEMBER_LEADER)
         check_history(r, NULL);
-    if (view->role == MEMBER_LEADER && member_store_removals(r->member, &reason))
+    if (view->role == MEMBER_LEADER && member_store_membership(r->member, &reason))
         stop_failed(r, &reason);
     if (view->role == MEMBER_LEADER && has_new_urls)
         fleet_answer_all_polls(api->fleet);

@@ -97,11 +97,12 @@ static void look_at_one(void *ctx, struct wanted_process *w)
         } else {
             OWNED_MEM char *subject = look_subject(all->look, w);
 
-            finding_add(all->look->findings, FINDING_ERROR, "process", subject,
-                        "the process is not running\n"
-                        "Start the agent with `systemctl start klamm-agent`; the agent then starts the "
-                        "process. To see why the process exited, read %s/log.txt.",
-                        dir);
+            finding_add(
+                all->look->findings, FINDING_ERROR, "process", subject,
+                "the process is not running\n"
+                "If the agent is not running, start it with `systemctl start klamm-agent`; it starts the "
+                "process. To see why the process exited, read %s/log.txt.",
+                dir);
         }
     }
     wanted_done(w);

@@ -30,6 +30,9 @@ const struct cli_option cli_common_options[] = {
     { NULL, NULL, NULL },
 };
 
+static bool has_stale_answer;
+
+/* What a stale answer lacks may exist. */
 int cli_fail(int code, const char *format, ...)
 {
     va_list ap;
@@ -39,7 +42,7 @@ int cli_fail(int code, const char *format, ...)
     vfprintf(stderr, format, ap);
     va_end(ap);
     fputc('\n', stderr);
-    return code;
+    return code == CLI_NOT_FOUND && has_stale_answer ? CLI_UNREACHABLE : code;
 }
 
 bool cli_is_away(err_t e)
@@ -108,11 +111,9 @@ static void warn_unconfirmed(const char *header)
 
 static void warn_stale(void)
 {
-    static bool has_warned;
-
-    if (!has_warned)
+    if (!has_stale_answer)
         fputs("klamm: warning: this klammd has no leader, so its answers may be out of date\n", stderr);
-    has_warned = true;
+    has_stale_answer = true;
 }
 
 err_t cli_find_klammd(struct cli *c, struct why *reterr)
@@ -323,6 +324,8 @@ int cli_find_cluster(struct cli *c, const char *name_or_arn, char **ret)
         if (!*ret && strcmp(cli_text(info, "clusterName"), name_or_arn) == 0)
             *ret = mem_strdup(cli_text(info, "clusterArn"));
     json_decref(list);
+    if (!*ret && has_stale_answer)
+        return cli_fail(CLI_UNREACHABLE, "this klammd cannot confirm whether the cluster exists");
     return *ret ? CLI_OK : CLI_NOT_FOUND;
 }
 

@@ -78,6 +78,18 @@ void control_put_name(struct etcd_txn *t, const char *key, const char *name, int
     etcd_put_json(t, key, json_pack("{s:s}", "name", name), lease);
 }
 
+static json_t *encode_point(const struct replica_point *p)
+{
+    return json_pack("{s:I, s:I, s:I}", "generation", (json_int_t)p->generation, "term", (json_int_t)p->term,
+                     "sequence", (json_int_t)p->sequence);
+}
+
+static struct replica_point parse_point(const json_t *o)
+{
+    return (struct replica_point){ etcd_get_number(o, "generation"), etcd_get_number(o, "term"), 0,
+                                   etcd_get_number(o, "sequence") };
+}
+
 static json_t *encode_term(int64_t term, int64_t id, int64_t end)
 {
     return json_pack("{s:I, s:I, s:I}", "term", (json_int_t)term, "id", (json_int_t)id, "end",
@@ -85,7 +97,7 @@ static json_t *encode_term(int64_t term, int64_t id, int64_t end)
 }
 
 void control_put_terms(struct etcd_txn *t, const struct control *c, const struct control_head *next,
-                       int64_t id)
+                       int64_t id, const struct replica_point *known)
 {
     unsigned n = c->head.position.dataset == next->position.dataset ? c->terms_n : 0;
     json_t *terms = json_array();
@@ -95,18 +107,14 @@ void control_put_terms(struct etcd_txn *t, const struct control *c, const struct
                                                  i + 1 < n ? c->terms[i].end : next->position.sequence));
     json_array_append_new(terms, encode_term(next->term, id, 0));
     etcd_put_json(t, CONTROL_TERMS,
-                  json_pack("{s:I, s:o}", "dataset", (json_int_t)next->position.dataset, "terms", terms), 0);
+                  json_pack("{s:I, s:o, s:o}", "dataset", (json_int_t)next->position.dataset, "terms", terms,
+                            "known", encode_point(known)),
+                  0);
 }
 
 void control_put_removed(struct etcd_txn *t, const struct control_names *removed)
 {
     etcd_put_json(t, CONTROL_REMOVED, json_pack("{s:s}", "ids", removed->text), 0);
-}
-
-static json_t *encode_point(const struct replica_point *p)
-{
-    return json_pack("{s:I, s:I, s:I}", "generation", (json_int_t)p->generation, "term", (json_int_t)p->term,
-                     "sequence", (json_int_t)p->sequence);
 }
 
 void control_put_member(struct etcd_txn *t, const struct control_member *m, int64_t dataset)
@@ -145,7 +153,7 @@ static void parse_member(const struct etcd_result *all, const char *name, const 
     OWNED_MEM char *key = mem_printf(CONTROL_ALIVE "%s", name);
     const struct etcd_entry *entry = etcd_find_entry(all, key);
     json_auto_t *alive = parse_value(entry);
-    const json_t *diverged = json_object_get(o, "diverged"), *point;
+    const json_t *diverged = json_object_get(o, "diverged");
 
     (void)snprintf(ret->name, sizeof(ret->name), "%s", name);
     COPY_TEXT(ret->rest_url, o, "restUrl");
@@ -157,9 +165,7 @@ static void parse_member(const struct etcd_result *all, const char *name, const 
     COPY_TEXT(ret->id, o, "id");
     ret->backup_ms = etcd_get_number(o, "backupMs");
     ret->has_diverged = diverged && etcd_get_number(diverged, "from") == dataset;
-    point = ret->has_diverged ? diverged : alive;
-    ret->point = (struct replica_point){ etcd_get_number(point, "generation"), etcd_get_number(point, "term"),
-                                         0, etcd_get_number(point, "sequence") };
+    ret->point = parse_point(ret->has_diverged ? diverged : alive);
     ret->lease = entry ? entry->lease : 0;
     control_add_names(&ret->unreachable, json_get_text_or_empty(alive, "unreachable"));
     ret->waiting_agents = etcd_get_number(alive, "waitingAgents");
@@ -172,6 +178,7 @@ static void parse_terms(const json_t *o, struct control *to)
 
     if (etcd_get_number(o, "dataset") != to->head.position.dataset)
         return;
+    to->known = parse_point(json_object_get(o, "known"));
     while (to->terms_n < json_array_size(terms) && to->terms_n < CONTROL_TERMS_MAX) {
         const json_t *term = json_array_get(terms, to->terms_n);
 
@@ -219,6 +226,7 @@ err_t control_read(struct etcd *e, int64_t deadline_ms, struct control *ret, str
     memset(ret, 0, sizeof(*ret));
     ret->revision = all.revision;
     ret->cluster = all.cluster;
+    ret->known.generation = CONTROL_NO_GENERATION;
     for (size_t i = 0; !result && i < all.n; i++)
         result = parse_entry(&all, &all.entries[i], ret, reterr);
     return result;

@@ -75,6 +75,8 @@ struct control {
     struct control_head head;
     struct control_term terms[CONTROL_TERMS_MAX]; /* of the head's dataset, oldest first */
     unsigned terms_n;
+    struct replica_point
+        known; /* the newest that the dataset's import knew of; generation -1: not recorded */
     struct control_names removed;
     int64_t removed_modified;
     char leader[ETCD_NAME_MAX + 1], successor[ETCD_NAME_MAX + 1]; /* empty: none */
@@ -95,7 +97,7 @@ void control_put_name(struct etcd_txn *t, const char *key, const char *name, int
 /* Puts the terms of `c` that belong to the dataset of `next`, followed by the term of `next` with a new `id`.
  */
 void control_put_terms(struct etcd_txn *t, const struct control *c, const struct control_head *next,
-                       int64_t id);
+                       int64_t id, const struct replica_point *known);
 void control_put_removed(struct etcd_txn *t, const struct control_names *removed);
 /* `dataset` is the head's, to which `has_diverged` refers. */
 void control_put_member(struct etcd_txn *t, const struct control_member *m, int64_t dataset);

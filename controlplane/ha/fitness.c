@@ -36,6 +36,15 @@ err_t fitness_check_clock(const struct fitness_clocks *clocks, int64_t own_ms, s
                 "its clock is more than %d minutes %s those of the other klammds; synchronize it with NTP",
                 FITNESS_CLOCK_MS / 60000, own_ms > other_ms ? "ahead of" : "behind");
     }
+    for (unsigned i = 0; clocks->has_peers && !clocks->klammds_n && i < clocks->etcds_n; i++)
+        if (!count_agreeing(&own_ms, 1, clocks->etcds[i]) &&
+            2 * count_agreeing(clocks->etcds, clocks->etcds_n, clocks->etcds[i]) > clocks->etcds_n &&
+            2 * count_agreeing(clocks->etcds, clocks->etcds_n, own_ms) <= clocks->etcds_n)
+            return why(
+                reterr, ERR_CONFLICT,
+                "its clock is more than %d minutes %s etcd's; synchronize both with NTP, or start another "
+                "klammd",
+                FITNESS_CLOCK_MS / 60000, own_ms > clocks->etcds[i] ? "ahead of" : "behind");
     return ERR_OK;
 }
 

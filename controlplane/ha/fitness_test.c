@@ -23,6 +23,11 @@ static void only_a_minority_has_a_wrong_clock(void **state)
     assert_ok(fitness_check_clock(&c, 0, NULL)); /* it is etcd's machines that are wrong */
     c.klammds_n = 0;
     assert_ok(fitness_check_clock(&c, 0, NULL));
+    c.has_peers = true; /* it is the first to start */
+    assert_int_equal(fitness_check_clock(&c, 0, NULL), ERR_CONFLICT);
+    c.etcds[0] = 0;
+    c.etcds_n = 2;
+    assert_ok(fitness_check_clock(&c, 0, NULL));
 }
 
 static struct control make_control(void)

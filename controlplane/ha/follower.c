@@ -66,10 +66,13 @@ static void set_problem(struct member *m, const char *problem)
 void follower_note_data(struct member *m)
 {
     char *authority = replica_read_shared(m->replica, SHARED_AUTHORITY);
+    OWNED_MEM char *members = replica_read_shared(m->replica, SHARED_MEMBERS);
 
     m->self.point = replica_get_point(m->replica);
     pthread_mutex_lock(&m->lock);
     m->point = m->self.point;
+    m->stored_members = (struct control_names){ "" };
+    control_add_names(&m->stored_members, members ? members : "");
     m->has_data = replica_get_position(m->replica).dataset != REPLICA_EMPTY;
     if (authority && (!m->authority || strcmp(authority, m->authority) != 0)) {
         store_set_text(&m->authority, authority);
@@ -208,7 +211,7 @@ static err_t take_over(struct member *m, const struct control *c, struct why *re
     etcd_require_created(&t, CONTROL_LEADER, c->leader_created);
     etcd_require_modified(&t, CONTROL_HEAD, c->head.modified);
     control_put_head(&t, &head);
-    control_put_terms(&t, c, &head, journal_make_id());
+    control_put_terms(&t, c, &head, journal_make_id(), &c->known);
     etcd_delete(&t, CONTROL_SUCCESSOR, NULL);
     return etcd_commit(m->journal.etcd, &t, make_deadline(m), &result, reterr);
 }
@@ -312,9 +315,13 @@ static err_t check_leadership(struct member *m, const struct control *c, const s
                               struct why *reterr)
 {
     int64_t led_ms = m->leading_ms ? clock_mono_ms() - m->leading_ms : 0;
+    int64_t patience_ms = fitness_get_patience_ms(&m->config->etcd);
     err_t e = check_disk(m, reterr);
 
-    if (!e && led_ms >= fitness_get_patience_ms(&m->config->etcd))
+    /* The complaints about a network that has failed between all klammds arrive one after the other. */
+    if (led_ms < patience_ms || !fitness_check_reach(c, m->self.name, NULL))
+        m->reached_ms = clock_mono_ms();
+    if (!e && clock_mono_ms() - m->reached_ms >= patience_ms / 2)
         e = fitness_check_reach(c, m->self.name, reterr);
     *ret = !e && led_ms >= SETTLING_MS ? fitness_find_preferred(c, m->agents) : NULL;
     return *ret ? why(reterr, ERR_UNREACHABLE, "more agents can reach klammd %s", (*ret)->name) : e;

@@ -113,7 +113,8 @@ static void name_leader(struct gate *g, struct http_request *r, int status)
 
 static bool offers_keys(const struct gate *g)
 {
-    return g->view.route == ROUTE_STRANDED && g->has_services && !g->o.config->etcd.has_strict_unlock;
+    return g->view.route == ROUTE_STRANDED && g->has_services && !g->view.is_outdated &&
+           !g->o.config->etcd.has_strict_unlock;
 }
 
 static void refuse_held(struct held *h, int status, const char *message)

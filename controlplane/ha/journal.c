@@ -5,6 +5,7 @@
 #include "common/log.h"
 #include "common/map.h"
 #include "common/rng.h"
+#include "controlplane/ha/fitness.h"
 #include "controlplane/ha/lineage.h"
 #include "controlplane/ha/records.h"
 #include "controlplane/store/migrate.h"
@@ -119,7 +120,8 @@ static void delete_other_datasets(struct etcd_txn *t, int64_t dataset)
 }
 
 static err_t write_dataset(struct journal *j, const struct control *c, struct replica *from,
-                           const struct control_head *head, struct why *reterr)
+                           const struct control_head *head, const struct replica_point *known,
+                           struct why *reterr)
 {
     OWNED_RECORD_WRITER w = {
         j->etcd, j->key, { CONTROL_LEADER, 0 }, { CONTROL_HEAD, c->head.modified }, { 0 }
@@ -144,7 +146,7 @@ static err_t write_dataset(struct journal *j, const struct control *c, struct re
         return e;
     put_checkpoint(&w.txn, i.dataset, head->position.sequence, head->log_bytes);
     control_put_head(&w.txn, head);
-    control_put_terms(&w.txn, c, head, replica_get_point(from).term_id);
+    control_put_terms(&w.txn, c, head, replica_get_point(from).term_id, known);
     control_add_names(&removed, stored_removals ? stored_removals : "");
     control_put_removed(&w.txn, &removed);
     delete_other_datasets(&w.txn, i.dataset);
@@ -157,13 +159,21 @@ static err_t write_dataset(struct journal *j, const struct control *c, struct re
     return e;
 }
 
+/* A generation from the future would outrank every later restore. */
+static int64_t read_cautious_clock_ms(const struct journal *j)
+{
+    int64_t own_ms = clock_wall_ms(), etcd_ms = etcd_get_date_ms(j->etcd);
+
+    return etcd_ms && own_ms - etcd_ms > FITNESS_CLOCK_MS ? etcd_ms : own_ms;
+}
+
 /* No copy can prove that it is the newest, so only a single klammd's database keeps its generation. */
 err_t journal_import(struct journal *j, const struct control *c, struct replica *r, struct why *reterr)
 {
-    struct replica_point highest = lineage_find_highest(c);
-    int64_t own_term = replica_get_point(r).term;
+    struct replica_point own = replica_get_point(r), highest = lineage_find_highest(c);
+    struct replica_point known = lineage_find_newest(c, &own);
     struct control_head head = { .position = { journal_make_id(), 0, journal_make_id() },
-                                 .term = (own_term > highest.term ? own_term : highest.term) + 1,
+                                 .term = (own.term > highest.term ? own.term : highest.term) + 1,
                                  .cluster = c->cluster,
                                  .schema = store_schema_version() };
     bool may_go_back = replica_get_position(r).dataset || (c->head.fence && !c->head.is_retired);
@@ -175,11 +185,11 @@ err_t journal_import(struct journal *j, const struct control *c, struct replica 
     if (!e)
         e = replica_delete_shared(r, SHARED_ROLLBACK, reterr); /* the operator has now decided */
     if (!e && may_go_back)
-        e = replica_begin_generation(r, clock_wall_ms(), highest.generation, reterr);
+        e = replica_begin_generation(r, read_cautious_clock_ms(j), highest.generation, reterr);
     head.generation = replica_get_point(r).generation;
     memcpy(head.installation, j->installation, sizeof(head.installation));
     if (!e)
-        e = write_dataset(j, c, r, &head, reterr);
+        e = write_dataset(j, c, r, &head, &known, reterr);
     if (!e)
         return replica_commit(r, &head.position, reterr);
     replica_roll_back(r);

@@ -36,8 +36,16 @@ bool lineage_has_lost(const struct control *c, const struct replica_point *p)
     return p->generation == c->head.generation && find_point(c, p) == LINEAGE_LOST;
 }
 
-/* An import of a later generation is the operator's decision to discard whatever it lacks. A generation that
- * a leader has begun by itself is not. Release 0.3.0 imports with term 0. */
+/* An import of a later generation is the operator's decision to discard the other databases, as far as they
+ * were known. A generation that a leader has begun by itself decides nothing. */
+static bool is_superseded(const struct control *c, const struct replica_point *p)
+{
+    if (!c->head.term) /* an import by release 0.3.0 */
+        return true;
+    return p->generation < c->head.generation &&
+           (c->known.generation == CONTROL_NO_GENERATION || lineage_compare(p, &c->known) <= 0);
+}
+
 enum lineage_verdict lineage_judge_copy(const struct control *c, int64_t dataset,
                                         const struct replica_point *p)
 {
@@ -45,8 +53,10 @@ enum lineage_verdict lineage_judge_copy(const struct control *c, int64_t dataset
         return LINEAGE_INCLUDED;
     if (!c->head.position.dataset)
         return LINEAGE_LOST;
-    if (dataset != c->head.position.dataset && (p->generation < c->head.generation || !c->head.term))
+    if (dataset != c->head.position.dataset && is_superseded(c, p))
         return LINEAGE_UNKNOWN;
+    if (dataset != c->head.position.dataset && p->generation < c->head.generation)
+        return LINEAGE_LOST;
     return find_point(c, p);
 }
 
@@ -70,6 +80,15 @@ const struct control_member *lineage_find_newer(const struct control *c, const c
         if (strcmp(m->name, name) != 0 && lineage_compare(&m->point, best ? &best->point : p) > 0)
             best = m;
     return best;
+}
+
+struct replica_point lineage_find_newest(const struct control *c, const struct replica_point *own)
+{
+    struct replica_point head = lineage_get_head(c);
+    const struct replica_point *newest = lineage_compare(&head, own) > 0 ? &head : own;
+    const struct control_member *newer = lineage_find_newer(c, "", newest);
+
+    return newer ? newer->point : *newest;
 }
 
 struct replica_point lineage_find_highest(const struct control *c)

@@ -32,6 +32,8 @@ const struct control_member *lineage_find_ahead(const struct control *c);
 /* Returns the klammd other than `name` whose database is the newest, if that is newer than `p`; or NULL. */
 const struct control_member *lineage_find_newer(const struct control *c, const char *name,
                                                 const struct replica_point *p);
+/* Returns the newest point among `own`, the head and the klammds. */
+struct replica_point lineage_find_newest(const struct control *c, const struct replica_point *own);
 /* Returns the highest generation and the highest term that the head or any klammd has. */
 struct replica_point lineage_find_highest(const struct control *c);
 

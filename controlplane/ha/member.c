@@ -245,11 +245,12 @@ static void explain_trouble(struct member *m, struct why *ret)
 
 void member_get_view(struct member *m, struct member_view *ret)
 {
-    const struct control_member *leader;
+    const struct control_member *leader, *newer;
     struct election_state state;
 
     pthread_mutex_lock(&m->lock);
     leader = control_find_leader(&m->control);
+    newer = lineage_find_newer(&m->control, m->config->etcd.name, &m->point);
     state = (struct election_state){
         .is_serving = is_serving(m),
         .has_other_leader = leader && strcmp(leader->name, m->config->etcd.name) != 0,
@@ -259,7 +260,9 @@ void member_get_view(struct member *m, struct member_view *ret)
     };
     ret->role = m->role;
     ret->route = m->is_removed ? ROUTE_STRANDED : election_route(&state, clock_mono_ms());
+    ret->is_outdated = newer && newer->lease && member_has_etcd(m);
     ret->is_ready = ret->route != ROUTE_STRANDED && m->control.revision &&
+                    !(leader && !state.has_other_leader && *m->problem.text) &&
                     !(leader && control_has_name(&m->survey.unreachable, str_of(leader->name)));
     ret->control = m->control;
     ret->has_data = m->has_data && !m->is_removed;
@@ -336,18 +339,25 @@ err_t member_check_history(struct member *m, const struct replica_point *seen, s
     return ERR_OK;
 }
 
-err_t member_store_removals(struct member *m, struct why *reterr)
+err_t member_store_membership(struct member *m, struct why *reterr)
 {
-    struct control_names removed;
+    struct control_names members = { "" }, removed;
+    bool is_stored;
 
     pthread_mutex_lock(&m->lock);
     removed = m->control.removed;
+    for (unsigned i = 0; i < m->control.members_n; i++)
+        control_add_names(&members, m->control.members[i].name);
+    is_stored = strcmp(removed.text, m->stored_removals.text) == 0 &&
+                strcmp(members.text, m->stored_members.text) == 0;
     pthread_mutex_unlock(&m->lock);
-    if (strcmp(removed.text, m->stored_removals.text) == 0 || store_trouble(m->store))
+    if (is_stored || store_trouble(m->store))
         return ERR_OK;
     m->stored_removals = removed;
+    m->stored_members = members;
     store_begin(m->store);
     store_put_shared(m->store, SHARED_REMOVED, removed.text);
+    store_put_shared(m->store, SHARED_MEMBERS, members.text);
     return store_commit(m->store, reterr);
 }
 

@@ -26,6 +26,7 @@ struct member_view {
     enum election_route route;
     struct control control; /* as last read */
     bool is_ready;          /* it is connected to a leader, or expects one soon */
+    bool is_outdated;       /* another running klammd has newer data */
     bool has_data;          /* the database holds some state of the installation */
     struct why trouble;     /* for ROUTE_STRANDED: a sentence that says why there is no leader */
 };
@@ -55,8 +56,9 @@ err_t member_lead(struct member *m, struct store *s, struct why *reterr);
 /* For the leader. Fails if a klammd, or the agent that presents `seen` (NULL: none), knows of commits that
  * etcd has lost. The caller must then begin a new generation, and restart. */
 err_t member_check_history(struct member *m, const struct replica_point *seen, struct why *reterr);
-/* For the leader. Keeps the store's copy of the removed klammds complete. Fails as store_commit does. */
-err_t member_store_removals(struct member *m, struct why *reterr);
+/* For the leader. Keeps the store's lists of klammds, present and removed, current. Fails as store_commit
+ * does. */
+err_t member_store_membership(struct member *m, struct why *reterr);
 /* Hands over to the standby `name`, or with NULL to the most current one, and returns its name. Errors are
  * those of election_choose_successor. With `is_dry`, nothing happens. */
 err_t member_hand_over(struct member *m, const char *name, bool is_dry, char ret[ETCD_NAME_MAX + 1],

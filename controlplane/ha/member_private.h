@@ -36,6 +36,7 @@ struct member {
     int64_t announced_ms, checkpoint_failed_ms, verify_due_ms;
     int64_t contact_ms; /* since when every read of etcd has succeeded; 0: the last one failed */
     int64_t call_ms;    /* the duration of the last read */
+    int64_t reached_ms; /* when the others last did not show a leader as unreachable */
     int64_t leading_ms; /* since when it has been serving; 0: it is not */
 
     pthread_mutex_t lock; /* guards the rest */
@@ -53,6 +54,7 @@ struct member {
     bool is_authority_new;
     char successor[ETCD_NAME_MAX + 1];
     struct survey survey;
+    struct control_names stored_members; /* SHARED_MEMBERS; the main thread's after the election */
 };
 
 void *follower_run(void *member);

@@ -1,4 +1,6 @@
 /* The response of KlammDescribeControlPlane. */
+#include <stdio.h>
+
 #include "common/clock.h"
 #include "common/json.h"
 #include "common/version.h"
@@ -51,6 +53,18 @@ static json_t *describe_member(const struct control *c, const struct control_mem
                      "backupAgeSeconds", describe_backup_age(of->backup_ms));
 }
 
+/* A new etcd does not know the klammds that are down, any of which may have the newest data. */
+static void add_absent_members(struct control *c, const struct control_names *names)
+{
+    for (const char *at = names->text, *end; (end = strchr(at, ' ')); at = end + 1) {
+        struct control_member absent = { .version = VERSION_UNKNOWN };
+
+        (void)snprintf(absent.name, sizeof(absent.name), "%.*s", (int)(end - at), at);
+        if (c->members_n < CONTROL_MEMBERS_MAX && !control_find_member(c, absent.name))
+            c->members[c->members_n++] = absent;
+    }
+}
+
 /* The lock is held. Without etcd, the respondent still shows its own position. */
 static json_t *describe_members(struct member *m, struct control *c, bool is_current)
 {
@@ -60,6 +74,8 @@ static json_t *describe_members(struct member *m, struct control *c, bool is_cur
         c->members[c->members_n++] = m->registration;
         c->members[0].backup_ms = m->survey.backup_ms;
     }
+    if (!is_current || !c->head.position.dataset)
+        add_absent_members(c, &m->stored_members);
     for (const struct control_member *of = c->members; of < c->members + c->members_n; of++) {
         bool is_own = strcmp(of->name, m->config->etcd.name) == 0 && m->role == MEMBER_STANDBY;
 

@@ -1,5 +1,7 @@
 #include "controlplane/ha/survey.h"
 
+#include <openssl/ssl.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 
 #include "common/clock.h"
@@ -15,6 +17,7 @@ struct surveyor {
     struct etcd *etcd;
     CURL *curl;
     json_t *failing; /* by name: since when, by the monotonic clock */
+    json_t *clocks;  /* by name: the clock of each klammd that agreed with this one when it last responded */
 };
 
 static int check_stop(void *ctx, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
@@ -25,6 +28,15 @@ static int check_stop(void *ctx, curl_off_t a, curl_off_t b, curl_off_t c, curl_
     return atomic_load(s->stop);
 }
 
+/* A wrong clock, on either side, must show as such and not as an invalid certificate. */
+static CURLcode ignore_validity(CURL *curl, void *tls, void *ctx)
+{
+    (void)curl, (void)ctx;
+    return X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(tls), X509_V_FLAG_NO_CHECK_TIME)
+               ? CURLE_OK
+               : CURLE_SSL_CERTPROBLEM;
+}
+
 struct surveyor *surveyor_new(const struct config *config, const atomic_bool *stop)
 {
     OWNED_MEM char *ca_file = mem_printf("%s/pki/ca.crt", config->data_dir);
@@ -32,7 +44,7 @@ struct surveyor *surveyor_new(const struct config *config, const atomic_bool *st
     CURL *h = curl_easy_init();
 
     INVARIANT(h);
-    *s = (struct surveyor){ config, stop, etcd_new(&config->etcd), h, json_object() };
+    *s = (struct surveyor){ config, stop, etcd_new(&config->etcd), h, json_object(), json_object() };
     etcd_stop_on(s->etcd, stop);
     MUST(net_set_curl_options(curl_easy_setopt, h, (struct net_curl_options){ .ca_file = ca_file }));
     curl_easy_setopt(h, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
@@ -40,6 +52,7 @@ struct surveyor *surveyor_new(const struct config *config, const atomic_bool *st
     curl_easy_setopt(h, CURLOPT_MAXCONNECTS, 2L * CONTROL_MEMBERS_MAX);
     curl_easy_setopt(h, CURLOPT_MAXLIFETIME_CONN, (long)CONNECTION_S);
     curl_easy_setopt(h, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* a CA rotation changes the file */
+    curl_easy_setopt(h, CURLOPT_SSL_CTX_FUNCTION, ignore_validity);
     curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, check_stop);
     curl_easy_setopt(h, CURLOPT_XFERINFODATA, s);
     curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
@@ -53,6 +66,7 @@ struct surveyor *surveyor_free(struct surveyor *s)
     etcd_free(s->etcd);
     curl_easy_cleanup(s->curl);
     json_decref(s->failing);
+    json_decref(s->clocks);
     mem_free(s);
     return NULL;
 }
@@ -63,18 +77,27 @@ static size_t discard_body(char *p, size_t size, size_t n, void *ctx)
     return size * n;
 }
 
-/* Adds the listener's clock to `clocks`, unless that is NULL. */
-static bool call_listener(struct surveyor *s, const char *base_url, struct fitness_clocks *clocks)
+static bool call_listener(struct surveyor *s, const char *base_url)
 {
     OWNED_MEM char *url = mem_printf("%s/health", base_url);
 
     curl_easy_setopt(s->curl, CURLOPT_URL, url);
     curl_easy_setopt(s->curl, CURLOPT_WRITEFUNCTION, discard_body);
-    if (curl_easy_perform(s->curl))
-        return false;
-    if (clocks && etcd_read_date_ms(s->curl))
-        clocks->klammds[clocks->klammds_n++] = etcd_read_date_ms(s->curl) - clock_mono_ms();
-    return true;
+    return curl_easy_perform(s->curl) == CURLE_OK;
+}
+
+/* A klammd that has confirmed this one's clock keeps its vote while it is down. */
+static void note_clock(struct surveyor *s, const char *name, int64_t date_ms, struct fitness_clocks *to)
+{
+    int64_t clock_ms = date_ms ? date_ms - clock_mono_ms() : json_get_int(s->clocks, name);
+
+    if (date_ms)
+        json_object_set_new(
+            s->clocks, name,
+            json_integer(llabs(date_ms - clock_wall_ms()) <= FITNESS_CLOCK_MS ? clock_ms : 0));
+    if (clock_ms)
+        to->klammds[to->klammds_n++] = clock_ms;
+    to->has_peers = true;
 }
 
 static void call_peers(struct surveyor *s, const struct control *c, struct survey *to)
@@ -83,9 +106,13 @@ static void call_peers(struct surveyor *s, const struct control *c, struct surve
 
     for (const struct control_member *m = c->members; m < c->members + c->members_n; m++) {
         int64_t since_ms = json_get_int_or(s->failing, m->name, clock_mono_ms());
+        bool responds;
 
-        if (!m->lease || strcmp(m->name, s->config->etcd.name) == 0 ||
-            (call_listener(s, m->rest_url, &to->clocks) && call_listener(s, m->agents_url, NULL)))
+        if (strcmp(m->name, s->config->etcd.name) == 0)
+            continue;
+        responds = m->lease && call_listener(s, m->rest_url);
+        note_clock(s, m->name, responds ? etcd_read_date_ms(s->curl) : 0, &to->clocks);
+        if (!m->lease || (responds && call_listener(s, m->agents_url)))
             continue;
         json_object_set_new(failing, m->name, json_integer(since_ms));
         if (clock_mono_ms() - since_ms >= fitness_get_patience_ms(&s->config->etcd))

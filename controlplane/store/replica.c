@@ -75,7 +75,8 @@ struct replica_position replica_get_position(const struct replica *r)
 struct replica_point replica_get_point(const struct replica *r)
 {
     return (struct replica_point){ store_read_counter(r->db, "generation"), store_read_counter(r->db, "term"),
-                                   store_read_counter(r->db, "term_id"), r->position.sequence };
+                                   store_read_counter(r->db, "term_id"),
+                                   r->position.dataset ? r->position.sequence : INT64_MAX };
 }
 
 struct tables *replica_get_tables(struct replica *r)

@@ -68,6 +68,7 @@ struct replica *replica_free(struct replica *r);
 DEFINE_OWNED(replica)
 
 struct replica_position replica_get_position(const struct replica *r);
+/* A single klammd does not count its commits, so its file is after every sequence of its last term. */
 struct replica_point replica_get_point(const struct replica *r);
 /* For reading, and for writing between replica_begin and replica_commit. */
 struct tables *replica_get_tables(struct replica *r);
@@ -91,6 +92,7 @@ err_t replica_set_aside(const char *path, struct why *reterr);
 /* --- what only replicas store --- */
 
 #define SHARED_AUTHORITY "authority" /* fleet/security/shared_ca.h */
+#define SHARED_MEMBERS "members"     /* their names, as struct control_names has them */
 #define SHARED_REMOVED "removed"     /* ha/control.h */
 #define SHARED_ROLLBACK "rollback"   /* fleet/rollback.h */
 

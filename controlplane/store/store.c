@@ -414,7 +414,8 @@ const char *store_trouble(struct store *s)
 {
     if (s->replaced)
         return "This klammd was replaced by another one that was restored from a backup, and the agents now "
-               "use that one. This klammd rejects all changes; stop it permanently.";
+               "use that one. This klammd rejects all changes; stop it permanently. If that one is gone, "
+               "back this one up and restore it again.";
     if (s->held || has_room_to_write(s))
         return s->held;
     return "klammd's disk (data_dir) is full. No changes are possible until you free some space.";

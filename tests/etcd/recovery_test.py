@@ -160,6 +160,28 @@ def a_lost_etcd_is_rebuilt_from_the_newest_copy():
 
 
 @long
+def newer_data_that_was_down_during_a_conversion_is_kept():
+    with Replicated().start_all(agents=False) as parts:
+        await_equal_databases(parts, *NAMES)
+        parts.kill("third")
+        create_configuration(parts.sdk(FIRST, attempts=10), "newer")
+        await_equal_databases(parts, FIRST, "second")
+        parts.kill(FIRST)
+        parts.kill("second")
+        replace_etcd(parts, is_empty=True)
+        parts.start_member("third")
+        until(lambda: parts.at("third").states() == {"third": "BLOCKED", FIRST: "DOWN", "second": "DOWN"}, 30,
+              "it lists the absent klammds")
+        assert "position of klammd second is unknown" in parts.command("third", "etcd", "convert", "--replace").stdout
+        parts.start_member("second")
+        until(lambda: "commits that etcd lacks" in find_member(parts, "second").get("reason", ""), 30, "it is blocked")
+        assert parts.await_leader() == "third" and len(read_rows(parts.database("second"))["configuration"]) == 1
+        parts.command("third", "etcd", "convert", "--replace")
+        parts.await_standbys(1)
+        assert len(read_rows(parts.database("second").with_suffix(".db.replaced"))["configuration"]) == 1
+
+
+@long
 def a_klammd_without_etcd_denies_nothing_and_gives_no_secret_to_users():
     with Replicated().start_all(agents=False) as parts:
         _, make_client = create_user(parts, "reader")
@@ -171,6 +193,7 @@ def a_klammd_without_etcd_denies_nothing_and_gives_no_secret_to_users():
         described = make_client("second").describe_configuration(Arn=arn)
         assert described["ResponseMetadata"]["HTTPHeaders"]["x-klamm-stale"] == "true"
         assert "out of date" in parts.at("second").klamm("config", "list").stderr
+        assert parts.klamm("cluster", "describe", "gone", ok=False).returncode == 3
         for call in (lambda: parts.sdk("second").describe_configuration(Arn=arn.replace("kept", "gone")),
                      lambda: parts.sdk("second", "iam").get_user(UserName="gone"),
                      lambda: parts.sdk("second", "ec2").describe_vpcs(VpcIds=["vpc-0"]),
@@ -233,7 +256,7 @@ def a_leader_whose_clock_jumps_is_replaced():
         until(lambda: get_readiness(parts, "second") == 200, 30, "it runs")
         until(lambda: not parts.klamm("control", "handover", "second", ok=False).returncode, 30, "2 minutes are fine")
         parts.await_standbys()
-        clock.write_text(str(300 * 86400))
+        clock.write_text(str(1200 * 86400))  # the certificates of the others have expired
         until(lambda: "minutes ahead of" in find_member(parts, "second").get("reason", ""), 30, "it is blocked")
         assert parts.await_leader() != "second" and read_head(parts)["term"] < 20
         assert "its clock" in parts.klamm("doctor", ok=False).stdout
@@ -345,4 +368,5 @@ if __name__ == "__main__":
          a_leader_whose_clock_jumps_is_replaced, a_leader_whose_disk_hangs_is_replaced,
          a_standby_replaces_its_damaged_database, agents_stay_with_a_klammd_that_is_restored_on_a_standby,
          klammds_of_the_last_release_are_upgraded_one_at_a_time,
-         without_etcd_a_node_gets_only_its_own_keys_that_are_not_revoked], together=2)
+         without_etcd_a_node_gets_only_its_own_keys_that_are_not_revoked,
+         newer_data_that_was_down_during_a_conversion_is_kept], together=2)

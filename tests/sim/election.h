@@ -36,7 +36,7 @@ struct klammd {
     int64_t lease, lease_until_ms, pinned;
     int64_t step_ms, renewal_ms, survey_ms;
     bool has_heard[AGENTS];
-    bool has_seen_peer; /* in its last survey */
+    bool has_seen_etcd; /* in its last survey */
 };
 
 struct agent {

@@ -191,7 +191,7 @@ void klammd_answer_agent(struct world *w, struct klammd *k)
 
 static void take_survey(struct world *w, struct klammd *k)
 {
-    struct survey s = { .endpoints = json_array() };
+    struct survey s = { .endpoints = json_array(), .clocks.has_peers = true };
     int64_t offset_ms = clock_wall_ms() - k->clock_error_ms - clock_mono_ms();
 
     for (int i = 0; i < ETCDS && !k->is_cut; i++)
@@ -202,7 +202,7 @@ static void take_survey(struct world *w, struct klammd *k)
     for (struct klammd *peer = w->klammds; peer < w->klammds + KLAMMDS && !k->is_cut; peer++)
         if (peer != k && peer->member && !peer->is_cut)
             s.clocks.klammds[s.clocks.klammds_n++] = offset_ms + peer->clock_error_ms;
-    k->has_seen_peer = s.clocks.klammds_n && s.clocks.etcds_n;
+    k->has_seen_etcd = s.clocks.etcds_n;
     k->survey_ms = sim_ms(&w->sim) + 2000;
     member_take_survey(k->member, &s);
 }
@@ -235,7 +235,7 @@ static void follow(struct world *w, struct klammd *k)
     if (m->role != MEMBER_ELECTED)
         return;
     SIM_TRACE(&w->sim, "%s is elected for term %lld", m->self.name, (long long)m->head.term);
-    SIM_CHECK(&w->sim, !k->clock_error_ms || !k->has_seen_peer, "%s is elected with a wrong clock",
+    SIM_CHECK(&w->sim, !k->clock_error_ms || !k->has_seen_etcd, "%s is elected with a wrong clock",
               m->self.name);
     SIM_CHECK(&w->sim, m->head.term < 10000, "term %lld comes from a clock", (long long)m->head.term);
     SIM_CHECK(&w->sim, !store_open(k->database, &k->store, &reason) && !member_lead(m, k->store, &reason),

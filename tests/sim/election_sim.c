@@ -204,7 +204,7 @@ static void set_clock(struct world *w, struct klammd *wrong)
 {
     for (struct klammd *k = w->klammds; k < w->klammds + KLAMMDS; k++) {
         k->clock_error_ms = k == wrong ? sim_between(&w->sim, -1, 1) * 300 * 86400000 : 0;
-        k->has_seen_peer = false;
+        k->has_seen_etcd = false;
     }
 }
 

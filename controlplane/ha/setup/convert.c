@@ -114,11 +114,13 @@ static err_t check_endpoints(struct setup *s, struct why *reterr)
 static err_t check_newest(const struct setup *s, const struct replica *r, struct why *reterr)
 {
     struct replica_point own = replica_get_point(r);
-    const struct control_member *newer;
+    const struct control_member *newer = lineage_find_newer(&s->control, s->config->etcd.name, &own);
 
-    if (!replica_get_position(r).dataset) /* a single klammd does not count its commits */
-        own.sequence = INT64_MAX;
-    newer = lineage_find_newer(&s->control, s->config->etcd.name, &own);
+    if (s->control.head.is_retired && replica_get_position(r).dataset)
+        return why(
+            reterr, ERR_CONFLICT,
+            "the installation was reverted to another klammd; convert that one, or add --force to discard "
+            "its data");
     if (!newer)
         return ERR_OK;
     return why(
@@ -126,6 +128,21 @@ static err_t check_newest(const struct setup *s, const struct replica *r, struct
         "klammd %s has newer data (see `klamm control status`); run this command on its machine, or add "
         "--force to discard that data",
         newer->name);
+}
+
+static void warn_of_absent(const struct setup *s, struct replica *r)
+{
+    OWNED_MEM char *names = replica_read_shared(r, SHARED_MEMBERS);
+
+    for (char *rest = names, *name; (name = strsep(&rest, " "));) {
+        const struct control_member *m = control_find_member(&s->control, name);
+
+        if (*name && strcmp(name, s->config->etcd.name) != 0 && (!m || !(m->lease || m->has_diverged)))
+            printf(
+                "note: the position of klammd %s is unknown; if it has newer data, it will keep that and be "
+                "BLOCKED\n",
+                name);
+    }
 }
 
 static err_t copy_to_etcd(struct setup *s, const struct setup_options *o, const char **ret_result,
@@ -153,6 +170,8 @@ static err_t copy_to_etcd(struct setup *s, const struct setup_options *o, const 
         e = check_prefix(s, true, reterr);
     if (!e && !o->is_forced)
         e = check_newest(s, r, reterr);
+    if (!e)
+        warn_of_absent(s, r);
     if (!e)
         e = journal_import(&s->journal, &s->control, r, reterr);
     if (e == ERR_NOT_LEADER)
