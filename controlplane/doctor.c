@@ -17,6 +17,7 @@
 #include "common/clock.h"
 #include "common/fs.h"
 #include "controlplane/config/config.h"
+#include "controlplane/config/edit.h"
 #include "controlplane/ha/control.h"
 
 #define SERVICE_CONFIG "/etc/klamm/klammd.yaml"
@@ -61,6 +62,21 @@ static void look_at_ports(const struct config *c, json_t *findings)
     look_at_port(&c->rest, "rest.listen", findings);
     look_at_port(&c->rest_http, "rest.loopback_http", findings);
     look_at_port(&c->agents, "agents.listen", findings);
+}
+
+static bool check_address(const struct address *a, const char *key, json_t *findings)
+{
+    struct address any_port = *a;
+    struct why reason;
+
+    any_port.port = 0;
+    if (!config_check_listener(&any_port, &reason) || !strstr(reason.text, strerror(EADDRNOTAVAIL)))
+        return true;
+    finding_add(findings, FINDING_ERROR, "port", subject,
+                "this machine does not have the address %s, which `%s` names\n"
+                "Give the machine that address again, or change klammd.yaml and restart klammd.",
+                a->host, key);
+    return false;
 }
 
 /* As a tool on this machine would ask it. */
@@ -123,6 +139,9 @@ static void look(const char *path, json_t *findings)
                     reason.text);
         return;
     }
+    if (!check_address(&c->rest, "rest.listen", findings) ||
+        !check_address(&c->agents, "agents.listen", findings))
+        return;
     if (runs(c, findings)) {
         look_at_answer(c, findings);
         check_etcd(c, findings);

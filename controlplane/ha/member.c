@@ -261,7 +261,8 @@ void member_get_view(struct member *m, struct member_view *ret)
     ret->role = m->role;
     ret->route = m->is_removed ? ROUTE_STRANDED : election_route(&state, clock_mono_ms());
     ret->is_outdated = newer && newer->lease && member_has_etcd(m);
-    ret->is_ready = ret->route != ROUTE_STRANDED && m->control.revision &&
+    ret->is_ready = !fitness_check_clock(&m->survey.clocks, clock_wall_ms() - clock_mono_ms(), NULL) &&
+                    ret->route != ROUTE_STRANDED && m->control.revision &&
                     !(leader && !state.has_other_leader && *m->problem.text) &&
                     !(leader && control_has_name(&m->survey.unreachable, str_of(leader->name)));
     ret->control = m->control;
