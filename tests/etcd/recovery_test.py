@@ -6,6 +6,7 @@ import signal
 import sqlite3
 import ssl
 import subprocess
+import time
 import urllib.error
 import urllib.request
 from contextlib import closing
@@ -13,7 +14,8 @@ from pathlib import Path
 
 import boto3
 from botocore.config import Config
-from harness import ROOT, cluster_request, long, run, until
+from harness import ROOT, cluster_request, kill_and_wait, long, pids_of, run, state_of, until
+from object_stores import use_directory
 from replicated import FIRST, Replicated
 from replicated_test import (
     LONG_LEASE_S,
@@ -245,6 +247,31 @@ def without_etcd_a_node_gets_only_its_own_keys_that_are_not_revoked():
 
 
 @long
+def express_brokers_get_the_key_of_the_object_store_without_etcd():
+    with Replicated() as parts:
+        use_directory(parts.configs[FIRST])
+        with parts.configs[FIRST].open("a") as config:
+            config.write("encryption_at_rest: on\n")
+        parts.start_all().await_agents()
+        request, kafka = cluster_request("express"), parts.sdk(FIRST, attempts=10)
+        del request["BrokerNodeGroupInfo"]["StorageInfo"]
+        request["BrokerNodeGroupInfo"]["InstanceType"] = "express.m7g.large"
+        arn = kafka.create_cluster(**request)["ClusterArn"]
+        until(lambda: state_of(kafka, arn) == "ACTIVE", 60, "ACTIVE")
+        await_equal_databases(parts, *NAMES)
+        for name in ("etcd1", *NAMES, "agent-a", "agent-b", "agent-c"):
+            parts.kill(name)
+        kill_and_wait(pids_of(parts.dir, "klamm-broker"), 10)
+        for zone in "abc":
+            parts.start_agent(zone)
+        until(lambda: len(pids_of(parts.dir, "klamm-broker")) == 3, 30, "the controllers run")
+        time.sleep(2)
+        assert len(pids_of(parts.dir, "klamm-broker")) == 3, "the brokers need no key"
+        parts.start_member("third")
+        until(lambda: len(pids_of(parts.dir, "klamm-broker")) == 6, 60, "the brokers run")
+
+
+@long
 def a_leader_whose_clock_jumps_is_replaced():
     with Replicated().start_all(agents=False) as parts:
         library, clock = parts.dir / "wall_clock.so", parts.dir / "off_by"
@@ -369,4 +396,5 @@ if __name__ == "__main__":
          a_standby_replaces_its_damaged_database, agents_stay_with_a_klammd_that_is_restored_on_a_standby,
          klammds_of_the_last_release_are_upgraded_one_at_a_time,
          without_etcd_a_node_gets_only_its_own_keys_that_are_not_revoked,
-         newer_data_that_was_down_during_a_conversion_is_kept], together=2)
+         newer_data_that_was_down_during_a_conversion_is_kept,
+         express_brokers_get_the_key_of_the_object_store_without_etcd], together=2)
