@@ -2,6 +2,7 @@
 import json
 import re
 import shutil
+import subprocess
 import urllib.parse
 import urllib.request
 
@@ -16,6 +17,9 @@ class Prometheus:
         self.address = f"127.0.0.1:{free_port_block()}"
         folder = parts.dir / "prometheus"
         folder.mkdir()
+        (folder / "passphrase").write_text("correct horse battery")  # without a backup, an alert never clears
+        subprocess.run([parts.build / "klammd", "backup", folder / "backup", "--config", parts.dir / "klammd.yaml",
+                        "--passphrase-file", folder / "passphrase"], check=True, capture_output=True)
         config = (SHIPPED / "prometheus.yml").read_text().replace("/etc/prometheus", str(folder))
         (folder / "prometheus.yml").write_text(
             config.replace("klammd.example.com:8443", f"127.0.0.1:{parts.port + 1}").replace(": 30s", ": 2s"))
