@@ -27,8 +27,10 @@ ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 
 # These run with nothing beside them: a starved JVM misses its own timeouts, and speed is measured on an idle machine.
 # packages and systemd relink the programs with another version, which would break a suite that starts them.
+# integration-all uses every core itself, and its largest catalog must reach the brokers within klammd's 8 seconds.
 EXCLUSIVE_SUITES := mixed-cluster recorded-tools $(INTEROP) faults-mixed migrate faults-mixed-soak rolls hosts speed \
-                  faults-etcd packages systemd replicator-all replicator-kills replicator-soak swarm swarm-soak
+                  faults-etcd packages systemd replicator-all replicator-kills replicator-soak swarm swarm-soak \
+                  integration-all
 
 MIXED       := --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apache
 replicator_kills = tests/replicator/run.sh campaign.py $(1) && tests/replicator/run.sh campaign.py --engine apache3 $(1)
