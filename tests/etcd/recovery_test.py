@@ -236,7 +236,8 @@ def without_etcd_a_node_gets_only_its_own_keys_that_are_not_revoked():
         keys = until(lambda: len(found := find_keys()) == 6 and found, 30, "the standby has the keys")
         kms.disable_key(KeyId=key)
         parts.kill("agent-c")
-        until(lambda: not parts.klamm("node", "remove", "agent-c", "--data-is-lost", ok=False).returncode, 60, "removal")
+        until(lambda: not parts.klamm("node", "remove", "agent-c", "--data-is-lost", ok=False).returncode, 60,
+              "the node is removed")
         await_equal_databases(parts, *NAMES)
         parts.kill("etcd1")
         until(lambda: get_readiness(parts, "second") == 503, 30, "it has lost etcd")
