@@ -43,8 +43,9 @@ const struct klammd_setting klammd_settings[] = {
       .description = "The DNS domain of the names that brokers advertise to clients in other networks. "
                      "Public access requires it." },
 
-    { "rest", .description = "The API endpoint. Write an IPv6 address as `\"[ADDRESS]:PORT\"`. `0.0.0.0` and "
-                             "`[::]` mean all addresses." },
+    { "rest",
+      .description = "The API endpoint. Write an IPv6 address as `\"[ADDRESS]:PORT\"`. `0.0.0.0` and "
+                     "`[::]` mean all addresses." },
     { "rest.listen", REQUIRED, .description = "The `ADDRESS:PORT` of the HTTPS API." },
     { "rest.loopback_http", OPTIONAL,
       .description = "An `ADDRESS:PORT` in 127.0.0.0/8 for the same API over plain HTTP. It serves "
@@ -62,17 +63,18 @@ const struct klammd_setting klammd_settings[] = {
       .description = "How long an agent can be disconnected before klammd removes its node, from `10s` to "
                      "`30d`, or `never`. klammd removes a node only if no data would be lost." },
 
-    { "credentials", .description =
-                         "A list of 1 to 64 access keys of administrators. See docs/guides/iam.md for keys "
-                         "with fewer permissions." },
+    { "credentials",
+      .description = "A list of 1 to 64 access keys of administrators. See docs/guides/iam.md for keys "
+                     "with fewer permissions." },
     { "credentials.access_key_id", REQUIRED,
       .description = "A unique ID, which clients set as `aws_access_key_id`." },
     { "credentials.secret_file", REQUIRED,
       .description = "A file with the secret access key, as one line of 16 to 256 characters. Set its "
                      "mode to 0600." },
 
-    { "vpc", .description = "The default VPC, which describes your own network and its zones. See "
-                            "docs/guides/networking.md." },
+    { "vpc",
+      .description = "The default VPC, which describes your own network and its zones. See "
+                     "docs/guides/networking.md." },
     { "vpc.id", REQUIRED, .description = "An ID of your choice." },
     { "vpc.cidr", REQUIRED, .description = "The IPv4 CIDR block, with a prefix length of 8 to 28." },
     { "vpc.security_group", REQUIRED, .description = "The ID of the default security group." },
@@ -83,8 +85,9 @@ const struct klammd_setting klammd_settings[] = {
       .description = "The block for the addresses of brokers and controllers, whose first ten addresses "
                      "are not used. It must lie within `vpc.cidr`, and must not overlap another subnet." },
 
-    { "brokers", .description = "The addresses and DNS names of brokers and controllers. See "
-                                "docs/guides/networking.md." },
+    { "brokers",
+      .description = "The addresses and DNS names of brokers and controllers. See "
+                     "docs/guides/networking.md." },
     { "brokers.network", .absent = "`loopback` if `vpc.cidr` is in 127.0.0.0/8, otherwise `addresses`",
       .description = "With `host`, brokers share their node's address. With `addresses` or `loopback`, "
                      "each has its own address from its subnet." },
@@ -101,17 +104,18 @@ const struct klammd_setting klammd_settings[] = {
       .description = "The directory in which klammd writes those names for your DNS server, as the files "
                      "`hosts` and `zone`." },
 
-    { "networks", .description =
-                      "A list of up to 64 client networks outside the VPC, to which a VPC connection can "
-                      "give access." },
+    { "networks",
+      .description = "A list of up to 64 client networks outside the VPC, to which a VPC connection can "
+                     "give access." },
     { "networks.id", REQUIRED,
       .description = "The `vpcId` for CreateVpcConnection. For a network with several blocks, add several "
                      "entries with the same ID." },
     { "networks.cidr", REQUIRED,
       .description = "The clients' addresses as brokers see them, with a prefix length of 8 to 32." },
 
-    { "placement", .description = "Factors from 1 to 1000 by which klammd can overcommit each node. See "
-                                  "docs/guides/sizing.md." },
+    { "placement",
+      .description = "Factors from 1 to 1000 by which klammd can overcommit each node. See "
+                     "docs/guides/sizing.md." },
     { "placement.cpu_overcommit", .fallback = "1", .description = "The factor for vCPUs." },
     { "placement.memory_overcommit", .fallback = "1", .description = "The factor for memory." },
     { "placement.storage_overcommit", .fallback = "1", .description = "The factor for storage." },
@@ -140,8 +144,9 @@ const struct klammd_setting klammd_settings[] = {
       .description = "The PEM certificates that verify the receiver." },
     { "webhooks.actions", OPTIONAL, .description = "A list of more action ARNs that call this webhook." },
 
-    { "serverless", .description = "The limits and targets for scaling all serverless clusters. See "
-                                   "docs/guides/scaling.md." },
+    { "serverless",
+      .description = "The limits and targets for scaling all serverless clusters. See "
+                     "docs/guides/scaling.md." },
     { "serverless.min_brokers", .fallback = "1",
       .description = "The smallest size, which is rounded up to a multiple of the number of zones." },
     { "serverless.max_brokers", .fallback = "12",
@@ -199,9 +204,10 @@ const struct klammd_setting klammd_settings[] = {
                      "objects. Without it, klammd does not start after the location of a store in use has "
                      "changed." },
 
-    { "etcd", .description = "Makes this klammd one of several. `klammd etcd convert` and `klammd etcd join` "
-                             "write this section; adding it by hand is not enough. See "
-                             "docs/guides/high-availability.md." },
+    { "etcd",
+      .description = "Makes this klammd one of several. `klammd etcd convert` and `klammd etcd join` "
+                     "write this section; adding it by hand is not enough. See "
+                     "docs/guides/high-availability.md." },
     { "etcd.endpoints", REQUIRED,
       .description = "Up to 9 client URLs, `https://HOST:PORT`. Only loopback addresses can use "
                      "`http://`." },

@@ -274,10 +274,8 @@ static json_t *describe_endpoint(struct etcd *e, unsigned i, struct etcd_sightin
 json_t *etcd_describe_endpoints(struct etcd *e, struct etcd_sighting *ret_sightings)
 {
     json_t *endpoints = json_array();
-    struct etcd_sighting ignored;
 
     for (unsigned i = 0; i < etcd_get_config(e)->endpoints_n; i++)
-        json_array_append_new(endpoints,
-                              describe_endpoint(e, i, ret_sightings ? &ret_sightings[i] : &ignored));
+        json_array_append_new(endpoints, describe_endpoint(e, i, &ret_sightings[i]));
     return endpoints;
 }

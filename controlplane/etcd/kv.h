@@ -83,7 +83,7 @@ struct etcd_sighting {
 /* The time that an endpoint, or another klammd, gets to respond to a probe. */
 int64_t etcd_get_probe_ms(const struct etcd_config *config);
 /* Returns one object per endpoint: {url, healthy, version, leader, databaseBytes, problem}. `ret_sightings`
- * is NULL, or has room for all endpoints. */
+ * must have room for all endpoints. */
 json_t *etcd_describe_endpoints(struct etcd *e, struct etcd_sighting *ret_sightings);
 
 #endif

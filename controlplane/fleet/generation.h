@@ -12,7 +12,7 @@
 #include "controlplane/store/seal.h"
 #include "controlplane/store/store.h"
 
-/* Adds that of `s`, when it has one, to what an agent is told; and a leader's position. */
+/* Adds the store's generation, if any, and a leader's position to a response for an agent. */
 void generation_say(const struct store *s, const uint8_t key[SEAL_KEY_BYTES], json_t *to);
 /* Of what an agent says: true when there is a newer klammd, which is kept. */
 bool generation_is_old(struct store *s, const uint8_t key[SEAL_KEY_BYTES], const json_t *from);

@@ -26,7 +26,7 @@ err_t rollback_declare(const struct rollback *r, struct store *s, const char *re
 
     log_event(LOG_ERROR, "commits_lost", "reason=\"%s\"", reason);
     store_begin(s);
-    store_begin_generation(s, now_ms, 0);
+    store_begin_generation(s, now_ms);
     key_chain_recover_from(s, r->chain, now_ms);
     revocations_reopen(s, r->revocations, r->began_ms);
     store_put_shared(s, SHARED_ROLLBACK, text);

@@ -4,9 +4,9 @@
  *   leader          the name of the leader; expires with its lease
  *   successor       during a handover, the only klammd that may campaign; expires
  *   terms           where the recent terms ended (lineage.h)
- *   members/NAME    a klammd's addresses, version and configuration, and whether it has commits that etcd
- * lacks alive/NAME      its progress, and whom it reaches; expires with its lease removed         the IDs of
- * the klammds that were removed; the store has a copy, for a new etcd
+ *   members/NAME    a klammd's addresses, version and configuration, and whether it has diverged from etcd
+ *   alive/NAME      its progress, and which klammds it cannot reach; expires with its lease
+ *   removed         the IDs of the klammds that were removed; the store has a copy, for a new etcd
  *
  * The values are JSON and contain nothing secret. controlplane/ha/README.md describes the whole layout. */
 #ifndef KLAMM_CONTROLPLANE_HA_CONTROL_H

@@ -12,7 +12,7 @@ err_t identity_describe(const struct config *config, const struct journal *j, st
                         struct why *reterr);
 
 /* The file `member` in data_dir has the ID, by which a removed klammd is recognized under any name, and is
- * told apart from its replacement. A klammd that ran before it had the file keeps its name as its ID. */
+ * distinguished from its replacement. A klammd that ran before it had the file keeps its name as its ID. */
 
 /* Writes the file if it is missing. `is_new`: the klammd has just joined. */
 err_t identity_create(const struct config *config, bool is_new, struct why *reterr);

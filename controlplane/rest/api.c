@@ -374,24 +374,12 @@ static void handle_request(struct http_request *r, const struct object_check_res
     bool has_changed;
     OWNED_ARENA arena = { 0 };
     struct call c = {
-        .store = api->store,
-        .config = api->config,
-        .fleet = api->fleet,
-        .arena = &arena,
-        .metrics = api->metrics,
-        .logs = api->logs,
-        .alarms = api->alarms,
-        .member = api->member,
-        .now_ms = clock_wall_ms(),
-        .query = r->query,
-        .status = 200,
-        .source_ip = http_address(r),
-        .secure = http_is_secure(r),
-        .user_agent = http_header(r, "User-Agent"),
-        .referer = http_header(r, "Referer"),
-        .view = http_header(r, VIEW_HEADER),
-        .object_checked = object_checked,
-        .has_waited = has_waited,
+        .store = api->store, .config = api->config, .fleet = api->fleet, .arena = &arena,
+        .metrics = api->metrics, .logs = api->logs, .alarms = api->alarms, .member = api->member,
+        .now_ms = clock_wall_ms(), .query = r->query, .status = 200,
+        .source_ip = http_address(r), .secure = http_is_secure(r),
+        .user_agent = http_header(r, "User-Agent"), .referer = http_header(r, "Referer"),
+        .view = http_header(r, VIEW_HEADER), .object_checked = object_checked, .has_waited = has_waited,
         .is_stale = api->is_stale,
     };
 

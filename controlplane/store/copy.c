@@ -161,9 +161,9 @@ int64_t store_read_counter(sqlite3 *db, const char *name)
     return value;
 }
 
-void store_begin_generation(struct store *s, int64_t now_ms, int64_t newest)
+void store_begin_generation(struct store *s, int64_t now_ms)
 {
-    if (!s->failed && store_write_generation(s->db, now_ms, newest > s->replaced ? newest : s->replaced))
+    if (!s->failed && store_write_generation(s->db, now_ms, s->replaced))
         store_note_failure(s);
     s->generation = store_read_counter(s->db, "generation");
     s->replaced = 0;
@@ -172,7 +172,7 @@ void store_begin_generation(struct store *s, int64_t now_ms, int64_t newest)
 err_t store_succeed(struct store *s, int64_t now_ms, struct why *reterr)
 {
     store_begin(s);
-    store_begin_generation(s, now_ms, 0);
+    store_begin_generation(s, now_ms);
     store_forget_replicas(s);
     return store_commit(s, reterr);
 }

@@ -41,8 +41,8 @@ int64_t store_replaced(const struct store *s);
 void store_replace(struct store *s, int64_t generation);
 /* In the open transaction, declares that the store may lack changes that were acknowledged. Every safeguard
  * against older state depends on the generation, and takes effect when the store is next opened. The new one
- * is above `newest`, and no earlier join token stays valid. */
-void store_begin_generation(struct store *s, int64_t now_ms, int64_t newest);
+ * is above all that the store knows of, and no earlier join token stays valid. */
+void store_begin_generation(struct store *s, int64_t now_ms);
 /* An old copy becomes the store of a single klammd, in a new generation. */
 err_t store_succeed(struct store *s, int64_t now_ms, struct why *reterr);
 

@@ -5,7 +5,7 @@
 #include <sqlite3.h>
 #include <stdint.h>
 
-/* The rows of store_begin_generation. Returns SQLite's status. */
+/* The rows of store_begin_generation, for a generation above `newest`. Returns SQLite's status. */
 int store_write_generation(sqlite3 *db, int64_t now_ms, int64_t newest);
 /* Returns 0 if there is no such counter. */
 int64_t store_read_counter(sqlite3 *db, const char *name);

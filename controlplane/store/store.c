@@ -352,8 +352,7 @@ bool store_disk_has_room(const char *path)
 err_t store_open_database(const char *path, sqlite3 **ret, struct why *reterr)
 {
     err_t e = check_remains(path, reterr);
-    /* Closing a descriptor of an existing file would release the locks of this process's other connections.
-     */
+    /* Closing a descriptor of an existing file would release this process's SQLite locks on it. */
     int fd = e ? -1 : open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
     if (e)

@@ -93,7 +93,7 @@ static void a_late_recovery_starts_from_the_earlier_seed(void **state)
     stores_commit(s);
     (void)generate(s);
     store_begin(s);
-    store_begin_generation(s, 1000, 0);
+    store_begin_generation(s, 1000);
     key_chain_recover_from(s, earlier, 1000);
     key_chain_prepare(s, sealing, 1000);
     stores_commit(s);
