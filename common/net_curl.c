@@ -1,5 +1,14 @@
 #include "common/net_curl.h"
 
+#include <stdatomic.h>
+
+int net_check_curl_stop(void *stop, curl_off_t to_receive, curl_off_t received, curl_off_t to_send,
+                        curl_off_t sent)
+{
+    (void)to_receive, (void)received, (void)to_send, (void)sent;
+    return stop && atomic_load((atomic_bool *)stop);
+}
+
 bool net_set_curl_options(__typeof__(curl_easy_setopt) *set, CURL *easy, struct net_curl_options options)
 {
     if (set(easy, CURLOPT_PROTOCOLS_STR, "http,https") || set(easy, CURLOPT_NOSIGNAL, 1L) ||

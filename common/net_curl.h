@@ -14,6 +14,10 @@ static inline int net_prepare_curl_socket(void *ctx, curl_socket_t fd, curlsockt
     return CURL_SOCKOPT_OK;
 }
 
+/* For CURLOPT_XFERINFOFUNCTION. Aborts the transfer once the atomic_bool at `stop` (NULL: none) is set. */
+int net_check_curl_stop(void *stop, curl_off_t to_receive, curl_off_t received, curl_off_t to_send,
+                        curl_off_t sent);
+
 struct net_curl_options {
     const char *ca_file;         /* the only CAs to trust; NULL: those of the system */
     bool uses_environment_proxy; /* obeys https_proxy and similar variables, instead of connecting directly */

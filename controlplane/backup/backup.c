@@ -8,6 +8,7 @@
 #include "controlplane/backup/current.h"
 #include "controlplane/backup/sealed.h"
 #include "controlplane/config/owner.h"
+#include "controlplane/ha/survey.h"
 
 static err_t read_file(struct contents *c, const char *path, const char *name, struct why *reterr)
 {
@@ -99,7 +100,7 @@ static err_t collect(const struct config *config, const char *config_file, struc
 /* Writes as klammd's user, which must be able to read the file. */
 static err_t record_backup(const char *data_dir, const char *file, struct why *reterr)
 {
-    OWNED_MEM char *path = mem_printf("%s/last-backup", data_dir);
+    OWNED_MEM char *path = mem_printf("%s/" SURVEY_BACKUP_FILE, data_dir);
     OWNED_MEM char *line = mem_printf("%s\n", file);
     err_t e = owner_act_as(data_dir, reterr);
 

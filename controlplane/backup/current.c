@@ -1,48 +1,12 @@
 #include "controlplane/backup/current.h"
 
 #include <poll.h>
-#include <sqlite3.h>
 
 #include "common/clock.h"
 #include "controlplane/backup/contents.h"
 #include "controlplane/ha/control.h"
-#include "controlplane/store/row.h"
 
-enum {
-    CATCH_UP_MS = 5000,
-    PAUSE_MS = 250,
-    VERSIONS_AT = 18, /* the two bytes of SQLite's header that select the write-ahead log */
-};
-
-/* A file that has never been replicated has the position zero. */
-static err_t read_position(struct store_copy *copy, struct replica_position *ret, struct why *reterr)
-{
-    uint8_t versions[2];
-    sqlite3_stmt *q = NULL;
-    sqlite3 *db = NULL;
-    int status = sqlite3_open(":memory:", &db);
-
-    *ret = (struct replica_position){ 0 };
-    /* SQLite refuses an image in memory that claims to have a write-ahead log. */
-    memcpy(versions, copy->bytes + VERSIONS_AT, sizeof(versions));
-    memset(copy->bytes + VERSIONS_AT, 1, sizeof(versions));
-    if (status == SQLITE_OK)
-        status = sqlite3_deserialize(db, "main", copy->bytes, copy->n, copy->n, SQLITE_DESERIALIZE_READONLY);
-    if (status == SQLITE_OK)
-        status = sqlite3_prepare_v2(db, "SELECT dataset, sequence, commit_id FROM replica", -1, &q, NULL);
-    if (status == SQLITE_OK)
-        status = sqlite3_step(q);
-    if (status == SQLITE_ROW)
-        *ret = (struct replica_position){ .dataset = row_int(q, "dataset"),
-                                          .sequence = row_int(q, "sequence"),
-                                          .commit = row_int(q, "commit_id") };
-    sqlite3_finalize(q);
-    sqlite3_close(db);
-    memcpy(copy->bytes + VERSIONS_AT, versions, sizeof(versions));
-    if (status == SQLITE_ROW || status == SQLITE_DONE)
-        return ERR_OK;
-    return why(reterr, ERR_CORRUPT, "cannot read the position of the database: %s", sqlite3_errstr(status));
-}
+enum { CATCH_UP_MS = 5000, PAUSE_MS = 250 };
 
 static err_t read_head(struct etcd *etcd, struct replica_position *ret, struct why *reterr)
 {
@@ -86,7 +50,7 @@ static err_t check_position(struct etcd *etcd, const struct replica_position *co
 static err_t copy_replica(struct etcd *etcd, const char *path, struct store_copy *ret, struct why *ret_doubt,
                           struct why *reterr)
 {
-    struct replica_position wanted = { 0 }, position = { 0 };
+    struct replica_position wanted = { 0 };
     bool has_head = !read_head(etcd, &wanted, ret_doubt);
     int64_t deadline_ms = clock_mono_ms() + CATCH_UP_MS;
 
@@ -94,17 +58,15 @@ static err_t copy_replica(struct etcd *etcd, const char *path, struct store_copy
         bool is_last = clock_mono_ms() >= deadline_ms;
         err_t e = store_copy(path, ret, reterr);
 
-        if (!e)
-            e = read_position(ret, &position, reterr);
         if (e)
             return e;
-        if (!has_head || check_position(etcd, &position, &wanted, ret_doubt) != ERR_AGAIN || is_last)
+        if (!has_head || check_position(etcd, &ret->position, &wanted, ret_doubt) != ERR_AGAIN || is_last)
             break;
         *ret_doubt = (struct why){ "" };
         store_copy_done(ret);
         (void)poll(NULL, 0, PAUSE_MS);
     }
-    if (position.dataset == REPLICA_EMPTY)
+    if (ret->position.dataset == REPLICA_EMPTY)
         return why(reterr, ERR_NOT_FOUND, "this klammd has not received any data yet; back up another one");
     return ERR_OK;
 }

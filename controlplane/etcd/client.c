@@ -7,6 +7,7 @@
 #include "common/buf.h"
 #include "common/clock.h"
 #include "common/invariant.h"
+#include "common/json.h"
 #include "common/net_curl.h"
 
 enum {
@@ -72,14 +73,6 @@ static size_t receive_bytes(char *p, size_t size, size_t n, void *ctx)
     return !e->stream.take || !n || take_messages(e) ? size * n : 0;
 }
 
-static int check_stop(void *ctx, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
-{
-    const struct etcd *e = ctx;
-
-    (void)a, (void)b, (void)c, (void)d;
-    return e->stop && atomic_load(e->stop);
-}
-
 static struct curl_slist *list_headers(void)
 {
     return curl_slist_append(curl_slist_append(NULL, "Content-Type: application/json"), "Expect:");
@@ -100,8 +93,7 @@ struct etcd *etcd_new(const struct etcd_config *config)
     curl_easy_setopt(h, CURLOPT_MAXCONNECTS, (long)ETCD_ENDPOINTS_MAX);
     curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, receive_bytes);
     curl_easy_setopt(h, CURLOPT_WRITEDATA, e);
-    curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, check_stop);
-    curl_easy_setopt(h, CURLOPT_XFERINFODATA, e);
+    curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, net_check_curl_stop);
     curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT, (long)STREAM_IDLE_S);
     curl_easy_setopt(h, CURLOPT_ERRORBUFFER, e->reason);
@@ -130,6 +122,7 @@ const struct etcd_config *etcd_get_config(const struct etcd *e)
 void etcd_stop_on(struct etcd *e, const atomic_bool *stop)
 {
     e->stop = stop;
+    curl_easy_setopt(e->curl, CURLOPT_XFERINFODATA, stop);
 }
 
 int64_t etcd_get_activity_ms(const struct etcd *e)
@@ -152,10 +145,18 @@ void etcd_select_cluster(struct etcd *e, uint64_t cluster)
 uint64_t etcd_read_cluster(const json_t *response)
 {
     const json_t *nested = json_object_get(response, "result");
-    const char *id = json_string_value(
-        json_object_get(json_object_get(nested ? nested : response, "header"), "cluster_id"));
 
-    return id ? strtoull(id, NULL, 10) : 0;
+    return etcd_get_id(json_object_get(nested ? nested : response, "header"), "cluster_id");
+}
+
+uint64_t etcd_get_id(const json_t *o, const char *member)
+{
+    return strtoull(json_get_text_or_empty(o, member), NULL, 10);
+}
+
+json_t *etcd_make_id(uint64_t id)
+{
+    return json_sprintf("%llu", (unsigned long long)id);
 }
 
 int64_t etcd_get_number(const json_t *o, const char *member)

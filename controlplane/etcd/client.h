@@ -68,5 +68,8 @@ int64_t etcd_read_date_ms(void *curl);
 /* Reads a 64-bit member, which the gateway writes as a string and omits if it is 0. */
 int64_t etcd_get_number(const json_t *o, const char *member);
 json_t *etcd_make_number(int64_t number);
+/* Member and cluster IDs use all 64 bits. */
+uint64_t etcd_get_id(const json_t *o, const char *member);
+json_t *etcd_make_id(uint64_t id);
 
 #endif

@@ -1,22 +1,11 @@
 #include "controlplane/etcd/survey.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "common/json.h"
 #include "common/text.h"
 
 enum { PROBE_MS = 3000 };
-
-uint64_t etcd_get_id(const json_t *o, const char *member)
-{
-    return strtoull(json_get_text_or_empty(o, member), NULL, 10);
-}
-
-json_t *etcd_make_id(uint64_t id)
-{
-    return json_sprintf("%" PRIu64, id);
-}
 
 struct etcd_config etcd_make_server_config(const struct etcd_survey *s, const struct etcd_server *server)
 {

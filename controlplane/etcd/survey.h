@@ -51,8 +51,4 @@ err_t etcd_call_server(const struct etcd_survey *s, const struct etcd_server *se
 /* Settings for a client that calls only this server. They borrow from `s`. */
 struct etcd_config etcd_make_server_config(const struct etcd_survey *s, const struct etcd_server *server);
 
-/* Member and cluster IDs use all 64 bits. */
-uint64_t etcd_get_id(const json_t *o, const char *member);
-json_t *etcd_make_id(uint64_t id);
-
 #endif

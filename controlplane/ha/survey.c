@@ -13,20 +13,11 @@ enum { CONNECTION_S = 10 }; /* a firewall may let an established connection live
 
 struct surveyor {
     const struct config *config;
-    const atomic_bool *stop;
     struct etcd *etcd;
     CURL *curl;
     json_t *failing; /* by name: since when, by the monotonic clock */
     json_t *clocks;  /* by name: the clock of each klammd that agreed with this one when it last responded */
 };
-
-static int check_stop(void *ctx, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
-{
-    const struct surveyor *s = ctx;
-
-    (void)a, (void)b, (void)c, (void)d;
-    return atomic_load(s->stop);
-}
 
 /* A wrong clock, on either side, must show as such and not as an invalid certificate. */
 static CURLcode ignore_validity(CURL *curl, void *tls, void *ctx)
@@ -44,7 +35,7 @@ struct surveyor *surveyor_new(const struct config *config, const atomic_bool *st
     CURL *h = curl_easy_init();
 
     INVARIANT(h);
-    *s = (struct surveyor){ config, stop, etcd_new(&config->etcd), h, json_object(), json_object() };
+    *s = (struct surveyor){ config, etcd_new(&config->etcd), h, json_object(), json_object() };
     etcd_stop_on(s->etcd, stop);
     MUST(net_set_curl_options(curl_easy_setopt, h, (struct net_curl_options){ .ca_file = ca_file }));
     curl_easy_setopt(h, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
@@ -53,8 +44,8 @@ struct surveyor *surveyor_new(const struct config *config, const atomic_bool *st
     curl_easy_setopt(h, CURLOPT_MAXLIFETIME_CONN, (long)CONNECTION_S);
     curl_easy_setopt(h, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* a CA rotation changes the file */
     curl_easy_setopt(h, CURLOPT_SSL_CTX_FUNCTION, ignore_validity);
-    curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, check_stop);
-    curl_easy_setopt(h, CURLOPT_XFERINFODATA, s);
+    curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, net_check_curl_stop);
+    curl_easy_setopt(h, CURLOPT_XFERINFODATA, stop);
     curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
     return s;
 }
@@ -133,7 +124,7 @@ void survey_make(struct surveyor *s, const struct control *c, struct survey *ret
 
 int64_t survey_read_backup_ms(const struct config *config)
 {
-    OWNED_MEM char *path = mem_printf("%s/last-backup", config->data_dir);
+    OWNED_MEM char *path = mem_printf("%s/" SURVEY_BACKUP_FILE, config->data_dir);
     struct stat st;
 
     return stat(path, &st) ? 0 : (int64_t)st.st_mtime * 1000;

@@ -26,6 +26,8 @@ DEFINE_OWNED(surveyor)
 /* Calls the klammds that `c` shows running. The caller owns `ret->endpoints`. */
 void survey_make(struct surveyor *s, const struct control *c, struct survey *ret);
 
+#define SURVEY_BACKUP_FILE "last-backup" /* in data_dir; each backup replaces it */
+
 /* Returns the wall time of the last backup on this machine, or 0. */
 int64_t survey_read_backup_ms(const struct config *config);
 

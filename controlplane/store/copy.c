@@ -74,6 +74,9 @@ err_t store_copy(const char *path, struct store_copy *ret, struct why *reterr)
         e = copy_pages(from, to, path, reterr);
     if (!e)
         e = check(to, ret, reterr);
+    /* The database of an earlier release may not have been migrated yet. */
+    if (!e && !sqlite3_table_column_metadata(to, NULL, "replica", NULL, NULL, NULL, NULL, NULL, NULL))
+        e = store_read_position(to, &ret->position, reterr);
     if (!e)
         ret->bytes = sqlite3_serialize(to, "main", &n, 0);
     ret->n = n;

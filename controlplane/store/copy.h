@@ -7,12 +7,14 @@
 #ifndef KLAMM_CONTROLPLANE_STORE_COPY_H
 #define KLAMM_CONTROLPLANE_STORE_COPY_H
 
+#include "controlplane/store/position.h"
 #include "controlplane/store/store.h"
 
 struct store_copy {
     uint8_t *bytes; /* an SQLite database */
     int64_t n;
     int64_t clusters, nodes;
+    struct replica_position position;
 };
 
 /* By SQLite's online backup; ERR_NOT_FOUND, ERR_BUSY, ERR_CORRUPT, ERR_IO. `ret`: store_copy_done. */

@@ -23,7 +23,7 @@ static err_t run_sql(sqlite3 *db, const char *sql, struct why *reterr)
     return ERR_OK;
 }
 
-static err_t load_position(sqlite3 *db, struct replica_position *ret, struct why *reterr)
+err_t store_read_position(sqlite3 *db, struct replica_position *ret, struct why *reterr)
 {
     sqlite3_stmt *q = NULL;
     int status = sqlite3_prepare_v2(db, "SELECT dataset, sequence, commit_id FROM replica", -1, &q, NULL);
@@ -47,7 +47,7 @@ err_t replica_open(const char *path, struct replica **ret, struct why *reterr)
     if (!e)
         e = tables_load(&r->tables, r->db, &reason);
     if (!e)
-        e = load_position(r->db, &r->position, &reason);
+        e = store_read_position(r->db, &r->position, &reason);
     if (e)
         return why(reterr, e, "%s: %s", path, reason.text);
     r->path = mem_strdup(path);
@@ -149,7 +149,7 @@ static err_t check_file(const struct replica *r, const char *path, struct why *r
     if (!e)
         e = check_pages(db, reterr);
     if (!e)
-        e = load_position(db, &position, reterr);
+        e = store_read_position(db, &position, reterr);
     if (!e && memcmp(&position, &r->position, sizeof(position)) != 0)
         e = why(reterr, ERR_CORRUPT, "the file was replaced by another");
     sqlite3_close(db);

@@ -23,18 +23,6 @@ static size_t discard_body(char *bytes, size_t size, size_t n, void *ctx)
     return size * n;
 }
 
-static int check_aborted(void *ctx, curl_off_t to_receive, curl_off_t received, curl_off_t to_send,
-                         curl_off_t sent)
-{
-    struct webhook_post *p = ctx;
-
-    (void)to_receive;
-    (void)received;
-    (void)to_send;
-    (void)sent;
-    return p->is_aborted;
-}
-
 static void send_request(struct webhook_post *p, CURL *curl, const char *url)
 {
     const char *lines[] = { "Content-Type: application/json", "User-Agent: klammd",
@@ -51,8 +39,8 @@ static void send_request(struct webhook_post *p, CURL *curl, const char *url)
     curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)WEBHOOK_TIMEOUT_S);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard_body);
     curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-    curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, check_aborted);
-    curl_easy_setopt(curl, CURLOPT_XFERINFODATA, p);
+    curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, net_check_curl_stop);
+    curl_easy_setopt(curl, CURLOPT_XFERINFODATA, &p->is_aborted);
     code = curl_easy_perform(curl);
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     curl_slist_free_all(headers);
