@@ -176,8 +176,21 @@ standby_joins() {
 
 handed_over() { klamm control handover && until_true 90 has_state host1 STANDBY && until_true 90 both_connected; }
 
+first_klammd_is_replaced() { # by one with the default paths, so that `join` starts the units
+    local leader=(--config /etc/klamm-b/klammd.yaml)
+    systemctl disable --now klammd klammd-backup.timer && klammd etcd remove host1 "${leader[@]}" &&
+        rm -r /var/lib/klammd /var/backups/klamm /etc/klamm/{klammd.yaml,backup.passphrase} &&
+        klammd etcd join "$(klammd etcd token "${leader[@]}")" --name host3 --listen 127.0.0.1 --data-dir /var/lib/klammd &&
+        until_true 90 has_state host3 STANDBY && systemctl is-enabled klammd
+}
+
+standby_is_backed_up() {
+    systemctl is-enabled klammd-backup.timer && systemctl is-active klammd-backup.timer &&
+        systemctl start klammd-backup && ls /var/backups/klamm/klammd-*
+}
+
 reverted_from_etcd() {
-    systemctl stop klammd-b && until_true 90 has_state host1 LEADER && klammd etcd revert &&
+    systemctl stop klammd-b && until_true 90 has_state host3 LEADER && klammd etcd revert &&
         until_true 90 both_connected && klamm control status -o json | grep -q SINGLE
 }
 
@@ -203,6 +216,8 @@ second_boot() {
     claim klammd_converts_to_etcd converted_to_etcd
     claim a_standby_joins standby_joins
     claim the_leader_hands_over handed_over
+    claim a_klammd_is_replaced first_klammd_is_replaced
+    claim join_schedules_backups standby_is_backed_up
     claim etcd_does_not_log_every_request test "$(journalctl -u etcd -b | wc -l)" -lt 200
     claim klammd_reverts_from_etcd reverted_from_etcd
     claim etcd_starts_when_its_address_appears etcd_outlasts_a_missing_address
