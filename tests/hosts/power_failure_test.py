@@ -4,12 +4,14 @@ The tests share one installation, in this order."""
 import shutil
 import sys
 import time
+from contextlib import closing
 
 import service
 from control_plane import MEMBERS, ControlPlane
 from encryption_test import NODES, cut_power, is_unlocked, write_marker
 from installation import YAML, Cluster, Installation
 from lab import ROOT, Lab, until
+from traffic import Traffic
 
 sys.path.insert(0, str(ROOT / "tests/integration"))
 from harness import run  # noqa: E402
@@ -63,6 +65,21 @@ def everything_returns_although_the_network_is_late():
     return f"clients are served {seconds:.0f} s after the network"
 
 
+def every_partition_returns_although_all_replicas_lose_writes():
+    """Nothing is flushed before the cut, so records may be lost, but no partition may wait for an operator."""
+    with closing(Traffic(cluster)) as before:
+        before.await_flow()
+        switch_off(lab, (*MEMBERS, *NODES))
+        boot(control, (*MEMBERS, *NODES))
+        began = time.monotonic()
+        until(before.healthy, 120, "all replicas are in sync", 0.5)
+        seconds = time.monotonic() - began
+    control.await_health()
+    with Traffic(cluster) as after:
+        pass
+    return f"all replicas are in sync after {seconds:.0f} s; then {after.told()}"
+
+
 def brokers_start_although_etcd_is_destroyed():
     marker = until(lambda: is_unlocked(cluster), 60, "all agents have reported") and write_marker(cluster)
     for name in NODES:
@@ -101,4 +118,5 @@ if __name__ == "__main__":
         control = ControlPlane(klamm)
         control.await_health()
         cluster = Cluster(klamm, "orders")
-        run([everything_returns_although_the_network_is_late, brokers_start_although_etcd_is_destroyed])
+        run([everything_returns_although_the_network_is_late, every_partition_returns_although_all_replicas_lose_writes,
+             brokers_start_although_etcd_is_destroyed])

@@ -47,10 +47,13 @@ class Traffic:
     def timed(self, command: str) -> dict[str, float]:
         return {name: float(value) for name, value in re.findall(r"([\w.]+)=([-\d.]+)", ask(self.timer, command))}
 
-    def __enter__(self) -> Self:
+    def await_flow(self) -> None:
         until(lambda: self.timed("seen").get("acked", 0) > RATE / 2, 30, "records are acknowledged")
         # A client whose request to join is under way when the coordinator's machine dies waits for five minutes.
         until(lambda: self.totals()["group"], 30, "the group reads")
+
+    def __enter__(self) -> Self:
+        self.await_flow()
         self.mark()
         return self
 
@@ -88,11 +91,14 @@ class Traffic:
             if not kind:
                 self.finish()
         finally:
-            for client in (self.checker, self.timer):
-                assert client.stdin
-                client.stdin.close()
-                client.kill()
-                client.wait()
+            self.close()
+
+    def close(self) -> None:
+        for client in (self.checker, self.timer):
+            assert client.stdin
+            client.stdin.close()
+            client.kill()
+            client.wait()
 
     def told(self) -> str:
         return f"{self.result['acked']} records acknowledged, {self.result['lost']} lost"
