@@ -25,6 +25,7 @@ static const char *const allowed[] = {
     "group.initial.rebalance.delay.ms",
     "group.max.session.timeout.ms",
     "group.min.session.timeout.ms",
+    "klamm.durable.acks",
     "klamm.express.history.interval.ms",
     "klamm.express.history.retention.ms",
     "log.cleaner.delete.retention.ms",

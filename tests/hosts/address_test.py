@@ -217,6 +217,19 @@ def an_address_that_an_earlier_release_added_is_removed(cluster: Cluster) -> str
     return traffic.told()
 
 
+def durable_acks_survive_a_power_failure_that_changes_all_addresses(cluster: Cluster) -> str:
+    """The property is set for the cluster, so that it covers committed offsets too."""
+    klamm = cluster.klamm
+    klamm.client.write("/root/durable.properties", "klamm.durable.acks=true\n")
+    klamm.klamm("config", "create", "durable", "--file", "/root/durable.properties")
+    klamm.klamm("cluster", "configure", cluster.name, "durable")
+    with Traffic(cluster) as traffic:
+        for _ in range(3):
+            reboot_with_new_addresses(list_nodes(cluster), cut_power)
+            wait_for_recovery(cluster, traffic)
+    return traffic.told()
+
+
 def read_bootstrap(cluster: Cluster) -> list[str]:
     """Later clients use the new string. Returns its hosts."""
     ways = cluster.klamm.aws("kafka", "get-bootstrap-brokers", "--cluster-arn", cluster.arn)
@@ -337,7 +350,8 @@ def allocated_addresses_return_after_a_restart_of_the_network(cluster: Cluster) 
 
 WITH_DOMAIN = (a_flapping_or_multi_homed_node_restarts_nothing, nodes_change_their_addresses_one_at_a_time,
                all_nodes_change_their_addresses_together, an_operation_survives_a_change_of_address,
-               an_address_that_an_earlier_release_added_is_removed)
+               an_address_that_an_earlier_release_added_is_removed,
+               durable_acks_survive_a_power_failure_that_changes_all_addresses)
 WITHOUT_DOMAIN = (healthy_processes_move_to_new_addresses_one_at_a_time,
                   a_node_whose_fixed_address_is_replaced_stops_its_processes,
                   mistakes_in_the_address_option_are_named, bootstrap_strings_and_certificates_follow_without_a_domain)
