@@ -105,15 +105,26 @@ static struct txn_decision decide(struct txn_shard *sh, struct txn_ask *a)
     return (struct txn_decision){ .error = KF_ERR_UNKNOWN_SERVER_ERROR };
 }
 
+/* Before version 2, a producer's transactions share an epoch, so an EndTxn that it has abandoned would end a
+ * later one. A retriable error settles the doubt: only a client that still uses the connection repeats it. */
+static bool may_be_late(const struct txn_shard *sh, const struct txn_ask *a)
+{
+    return a->kind == TXN_ASK_END && a->end.client_version < TXN_V2 &&
+           a->conn.txn_request_ns < txns_find(sh->core, a->end.id)->reconnected_ns;
+}
+
 static int16_t write_decided(struct txn_shard *sh, struct txn_ask *a, const struct txn_decision *d)
 {
-    int16_t error = txn_write(sh, id_of(a), d, clock_wall_ms());
+    int16_t error = may_be_late(sh, a) ? KF_ERR_COORDINATOR_LOAD_IN_PROGRESS
+                                       : txn_write(sh, id_of(a), d, clock_wall_ms());
     struct txn *t;
 
     if (error)
         return error;
     a->fresh_id = -1; /* used up */
     t = txns_find(sh->core, id_of(a));
+    if (t->reconnected_ns < a->conn.opened_ns)
+        t->reconnected_ns = a->conn.opened_ns;
     if (txn_completing(t))
         txn_work_begin(sh, t);
     return KF_ERR_NONE;

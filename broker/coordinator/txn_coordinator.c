@@ -161,11 +161,12 @@ static size_t count_ids(struct shard *s)
 static void resume(struct shard *s)
 {
     struct txn_shard *sh = txn_shard(s);
-    int64_t end = log_end_offset(sh->s.p->log);
+    int64_t end = log_end_offset(sh->s.p->log), now_ns = clock_mono_ns();
     struct txn *t;
 
     for (size_t at = 0; (t = txns_next(sh->core, &at));) {
         txns_written(t, end);
+        t->reconnected_ns = now_ns;
         if (txn_completing(t))
             txn_work_begin(sh, t);
     }

@@ -19,6 +19,7 @@
 #define KLAMM_BROKER_COORDINATOR_TXN_COORDINATOR_H
 
 #include "broker/coordinator/ask_times.h"
+#include "broker/net/listener.h"
 #include "broker/server/append.h"
 #include "broker/server/waits.h"
 #include "broker/server/producer_ids.h"
@@ -55,6 +56,7 @@ struct txn_ask {
         struct txn_end end;
     };
     bool at_once;              /* CONCURRENT_TRANSACTIONS rather than waiting for a completion */
+    struct conn_history conn;  /* if the producer itself sent TXN_ASK_ADD or TXN_ASK_END */
     /* Called once, maybe from within transactions_ask. */
     void (*done)(struct txn_ask *a);
     void *ctx;                 /* of whoever asks */

@@ -598,6 +598,7 @@ struct conn *conn_new(struct listener *l, int fd, const uint8_t *peer, uint8_t p
     c->watch = (struct loop_watch){ .fd = fd, .events = EPOLLIN | EPOLLRDHUP, .ready = on_ready };
     c->turn.run = end_of_turn;
     c->mute.fire = mute_over;
+    c->history.opened_ns = c->history.txn_request_ns = clock_mono_ns();
     c->peer_n = peer_n;
     memcpy(c->peer, peer, peer_n);
     list_init(&c->node);

@@ -155,6 +155,7 @@ struct conn {
     enum login_method login_method;
     struct conn_timing timing;
     struct conn_sender sender;
+    struct conn_history history;
 };
 
 /* Passes over all connections of a listener, which close the revoked ones. Passes are numbered from 1. */

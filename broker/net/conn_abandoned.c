@@ -7,6 +7,7 @@
 
 #include "api/kafka/api_keys.h"
 #include "broker/net/conn.h"
+#include "common/clock.h"
 #include "common/map.h"
 
 /* The requests whose late copy could undo a later request, because no epoch fences it. The first two come
@@ -98,4 +99,12 @@ bool conn_check_sender(struct conn *c, const struct request *r, bool is_admitted
         return false;
     close_predecessors(c);
     return true;
+}
+
+struct conn_history request_note_txn(struct request *r)
+{
+    struct conn_history before = r->conn->history;
+
+    r->conn->history.txn_request_ns = clock_mono_ns();
+    return before;
 }

@@ -199,6 +199,13 @@ void request_charge(struct request *r, int64_t ns);
 void request_admit(struct request *r, struct str name, bool by_token, int64_t ms);
 /* A number that the connection keeps for who paces its writes (broker/replica/write_pace.h); 0 at first. */
 double *request_clear_ms(struct request *r);
+/* Monotonic times from which a transaction coordinator can tell that a request may be late (README.md). */
+struct conn_history {
+    int64_t opened_ns;
+    int64_t txn_request_ns; /* of the last request_note_txn; at first, opened_ns */
+};
+/* For a producer's request to its coordinator. Returns the connection's history before this request. */
+struct conn_history request_note_txn(struct request *r);
 /* Something that ends with a connection. */
 struct conn_end {
     struct list node;

@@ -82,6 +82,7 @@ struct txn {
     int16_t client_version;                    /* transaction.version its client ended or began it with */
     int64_t required;                          /* end of its last record: what answers wait for */
     struct list ongoing;                       /* of txns->ongoing */
+    int64_t reconnected_ns;                    /* the shell's: when its producer may last have reconnected */
     void *shell;                               /* the shell's own; NULL at first */
 };
 

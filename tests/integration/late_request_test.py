@@ -19,6 +19,7 @@ from txn_test import producer, read, send
 
 PEER_PORT, RELAY_PORT = 9094, 9095
 WRITE_TXN_MARKERS, WRITE_SHARE_GROUP_STATE = 27, 85
+LOAD_IN_PROGRESS = 14
 COMPACT = {"cleanup.policy": "compact"}
 SETTINGS = {**SHARES, **LONG, "min.insync.replicas": 1, "transaction.state.log.min.isr": 1,
             "share.coordinator.state.topic.min.isr": 1, "group.share.record.lock.duration.ms": 60000,
@@ -167,19 +168,65 @@ def a_late_abort_marker_does_not_tear_the_next_transaction():
         job.commit_and_check()
 
 
+def connect_to_coordinator(cluster):
+    def connect():
+        with suppress(ConnectionRefusedError):
+            return messages.Connection(cluster.net.address[cluster.broker(1).host], BROKER_PORT)
+    connection = until(connect, 30, "broker 1 listens", 0.02)
+    connection.call("ApiVersions", {}, 0)
+    return connection
+
+
+def make_end_request(cluster, commits):
+    def describe():
+        [state] = connection.call("DescribeTransactions", {"transactional_ids": ["job"]})["transaction_states"]
+        return not state["error_code"] and state
+    with connect_to_coordinator(cluster) as connection:
+        state = until(describe, 30, "the coordinator has loaded")
+    return {"committed": commits, **{key: state[key] for key in ("transactional_id", "producer_id", "producer_epoch")}}
+
+
+def an_abort_on_a_replaced_connection_does_not_end_the_next_transaction():
+    """The kernel retransmits the request before the close, so the connection still appears to be open."""
+    with RelayedCluster() as c, connect_to_coordinator(c) as replaced:
+        job = Job(c)
+        job.begin(b"first", 2)
+        assert replaced.call("EndTxn", make_end_request(c, False), 1)["error_code"] == LOAD_IN_PROGRESS
+        job.commit_and_check()
+
+
+def an_abort_from_before_the_coordinators_return_does_not_end_the_next_transaction():
+    """The producer's own connection is as old, so its commit succeeds only because it repeats the request."""
+    with RelayedCluster() as c:
+        job = Job(c)
+        job.begin(b"first", 2)
+        with connect_to_coordinator(c) as abandoned:
+            for broker in (2, 1):
+                c.move("__transaction_state", broker)
+            assert abandoned.call("EndTxn", make_end_request(c, False), 1)["error_code"] == LOAD_IN_PROGRESS
+        job.commit_and_check()
+
+
+def a_client_with_several_connections_repeats_only_one_commit():
+    with RelayedCluster() as c, connect_to_coordinator(c) as older:
+        job = Job(c)
+        request = make_end_request(c, True)
+        addition = {"group_id": "g", **{key: value for key, value in request.items() if key != "committed"}}
+        with connect_to_coordinator(c) as newer:
+            for connection, errors in ((newer, [0]), (older, [LOAD_IN_PROGRESS, 0]), (older, [0]), (newer, [0])):
+                until(lambda: not newer.call("AddOffsetsToTxn", addition, 1)["error_code"], 30, "a transaction begins")
+                assert [connection.call("EndTxn", request, 1)["error_code"] for _ in errors] == errors
+        job.group.close()
+
+
 def a_producers_abandoned_requests_do_not_end_its_next_transaction():
     with RelayedCluster() as c:
         job, coordinator = Job(c), c.broker(1)
         job.begin(b"first", 2)
-        address = c.net.address[coordinator.host], BROKER_PORT
-        with messages.Connection(*address) as connection:
-            [state] = connection.call("DescribeTransactions", {"transactional_ids": ["job"]})["transaction_states"]
-        identity = {key: state[key] for key in ("transactional_id", "producer_id", "producer_epoch")}
-        late = {"EndTxn": {**identity, "committed": False},
+        late = {"EndTxn": make_end_request(c, False),
                 "InitProducerId": {"transactional_id": "job", "transaction_timeout_ms": 60000}}
         for api, request in late.items():
-            with messages.Connection(*address) as connection:
-                connection.call("ApiVersions", {}, 0)
+            with connect_to_coordinator(c) as connection:
                 coordinator.signal(signal.SIGSTOP)  # so that the request and the close arrive together
                 until(lambda: Path(f"/proc/{coordinator.process.pid}/stat").read_text().split()[2] == "T", 10,
                       "the broker is stopped", 0.02)
@@ -270,5 +317,8 @@ def a_share_state_write_follows_a_new_coordinator_before_its_timeout():
 if __name__ == "__main__":
     run([a_late_abort_marker_does_not_tear_the_next_transaction, a_marker_follows_a_new_leader_before_its_timeout,
          a_producers_abandoned_requests_do_not_end_its_next_transaction,
+         an_abort_on_a_replaced_connection_does_not_end_the_next_transaction,
+         an_abort_from_before_the_coordinators_return_does_not_end_the_next_transaction,
+         a_client_with_several_connections_repeats_only_one_commit,
          the_coordinator_waits_30_seconds_for_a_marker, a_late_share_state_write_does_not_undo_acknowledgements,
          a_share_state_write_follows_a_new_coordinator_before_its_timeout], together=2)

@@ -31,6 +31,7 @@ static void ask_gone(struct request *r)
 static void ask(struct broker *b, struct request *r, struct txn_ask *a,
                 void (*done)(struct txn_ask *a))
 {
+    a->conn = request_note_txn(r);
     a->done = done;
     a->ctx = r;
     r->parked = a;
@@ -194,6 +195,8 @@ static void ask_transaction(struct adding *all, int32_t i, const transaction_in 
         .client_version = client_version,
     };
     t->ask.at_once = all->r->api_version >= BATCHED_SINCE;
+    if (all->r->api_version < BATCHED_SINCE)
+        t->ask.conn = request_note_txn(all->r);
     t->ask.done = transaction_answered;
     all->open++;
     all->asks_n = i + 1;
