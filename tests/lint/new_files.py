@@ -19,7 +19,7 @@ from includes import find_affected_files
 ROOT = Path(__file__).resolve().parents[2]
 BASE = "17ef051"
 # The suite lint-deep passed on this commit. tests/terraform/checks.sh reads this line too.
-ANALYZED = "d6e037ed"
+ANALYZED = "6b9d307c"
 LANGUAGES = {".c": "c", ".h": "c", ".sh": "shell", ".bash": "shell", ".py": "python"}
 # The first line of a clang-tidy finding. Notes and source excerpts follow it.
 FINDING = re.compile(r"^(?=\S.*:\d+:\d+: (?:warning|error): )", re.MULTILINE)
