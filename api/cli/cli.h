@@ -84,6 +84,8 @@ extern const struct cli_command cli_health_commands[];
 extern const struct cli_command cli_top_commands[];
 extern const struct cli_command cli_prometheus_commands[];
 extern const struct cli_command cli_replicator_commands[];
+extern const struct cli_command cli_cutover_commands[];
+extern const struct cli_command cli_replicator_secret_commands[];
 extern const struct cli_command cli_dev_commands[];
 extern const struct cli_command cli_failover_commands[];
 

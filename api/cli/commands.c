@@ -22,6 +22,7 @@ static const struct cli_command *const groups[] = {
     cli_event_commands,         cli_authority_commands, cli_console_commands,
     cli_ca_rotation_commands,   cli_restore_commands,   cli_topic_restore_commands,
     cli_control_commands,       cli_replicator_commands,
+    cli_cutover_commands,       cli_replicator_secret_commands,
     cli_doctor_commands,        cli_health_commands,    cli_shell_commands,
 };
 

@@ -215,12 +215,29 @@ static void decode_groups(const struct section *root, struct replicator_spec *re
     ret->has_enhanced_sync = read_choice(&groups, "consumerGroupOffsetSyncMode", OPTIONAL, modes) == 1;
 }
 
+static void decode_cutover(const struct section *root, struct replicator_spec *ret)
+{
+    static const char *const risks[RISKS] = { CUTOVER_RISK_NAMES };
+    struct section cutover = read_section(root, "cutover", OPTIONAL);
+    const json_t *accepted = read_texts(&cutover, "accept", OPTIONAL);
+
+    ret->cutover_id = read_count(&cutover, "id", REQUIRED, 0);
+    ret->cutover_quiet_ms = read_count(&cutover, "quietMs", OPTIONAL, DEFAULT_QUIET_MS);
+    ret->cutover_topics = read_texts(&cutover, "topics", OPTIONAL);
+    ret->cutover_groups = read_texts(&cutover, "groups", OPTIONAL);
+    ret->is_cutover_full = json_is_true(json_object_get(cutover.object, "full"));
+    for (size_t i = 0; i < json_array_size(accepted); i++)
+        for (int k = 0; k < RISKS; k++)
+            ret->cutover_accepts[k] |=
+                str_is(str_of(json_string_value(json_array_get(accepted, i))), risks[k]);
+}
+
 err_t replicator_spec_decode(const json_t *document, struct replicator_spec *ret, struct why *reterr)
 {
     /* In the order of enum kf_codec. */
     static const char *const codecs[] = { "NONE", "GZIP", "SNAPPY", "LZ4", "ZSTD", NULL };
     struct outcome outcome = { ERR_OK, reterr };
-    struct section root = { .object = document, .outcome = &outcome }, cutover;
+    struct section root = { .object = document, .outcome = &outcome };
 
     *ret = (struct replicator_spec){ 0 };
     if (!json_is_object(document))
@@ -238,8 +255,8 @@ err_t replicator_spec_decode(const json_t *document, struct replicator_spec *ret
     decode_groups(&root, ret);
     ret->resolutions = read_texts(&root, "resolutions", OPTIONAL);
     ret->expects_state = json_is_true(json_object_get(document, "expectsState"));
-    cutover = read_section(&root, "cutover", OPTIONAL);
-    ret->cutover_id = read_count(&cutover, "id", REQUIRED, 0);
-    ret->cutover_quiet_ms = read_count(&cutover, "quietMs", OPTIONAL, DEFAULT_QUIET_MS);
+    ret->keeps_codec = json_is_true(json_object_get(document, "keepSourceCompression"));
+    ret->is_way_back = json_is_true(json_object_get(document, "wayBack"));
+    decode_cutover(&root, ret);
     return outcome.error;
 }

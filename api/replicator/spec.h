@@ -1,7 +1,8 @@
 /* spec - the configuration of one klamm-replicator process, as klammd sends it and the process reads it.
  *
  *   {id, name, generation, revision, source: side, target: side, targetCompressionType,
- *    topicReplication, consumerGroupReplication, resolutions: [token], cutover: {id, quietMs}, expectsState}
+ *    topicReplication, consumerGroupReplication, keepSourceCompression, wayBack, resolutions: [token],
+ *    cutover: {id, quietMs, topics, groups, full, accept}, expectsState}
  *
  *   side  {alias, clusterId, bootstrap: "host:port,...",
  *          tls:  {caPem, certificatePem, privateKeyPem, privateKeyPassword},
@@ -19,7 +20,16 @@
  * error, because starting over would repeat or skip records.
  *
  * A resolution is the `token` of a problem in the status (status.h). It accepts that problem's loss, and
- * applies to no other. A new `cutover.id` starts a new cutover check. */
+ * applies to no other.
+ *
+ * `keepSourceCompression` replaces `targetCompressionType` with the codec of the source's batches. With
+ * `wayBack`, the target is the cluster that clients are leaving: topics and partitions are created there only
+ * after a resolution, and a group's offsets are committed only once it has passed a cutover check.
+ *
+ * A new `cutover.id` starts a new cutover check. `topics` and `groups` are lists of expressions that select
+ * the producers and the consumers that switch. Without both, all of them do. Without `groups`, the groups
+ * that read the selected topics do. Without `topics`, no producer does. `full` compares every record.
+ * `accept` lists the kinds of findings that become warnings. */
 #ifndef KLAMM_API_REPLICATOR_SPEC_H
 #define KLAMM_API_REPLICATOR_SPEC_H
 
@@ -33,6 +43,10 @@
 enum { REPLICATOR_SPEC_BYTES_MAX = 4 << 20, REPLICATOR_TOPICS_MAX = 750, REPLICATOR_PARTITIONS_MAX = 20000 };
 
 enum replicator_side { REPLICATOR_SOURCE, REPLICATOR_TARGET, REPLICATOR_SIDES };
+
+/* The values of `cutover.accept`. */
+enum cutover_risk { RISK_FOREIGN_RECORDS, RISK_MISSING_RECORDS, RISK_GROUP_OFFSETS, RISK_PARTITIONS, RISKS };
+#define CUTOVER_RISK_NAMES "foreign-records", "missing-records", "group-offsets", "partitions"
 
 /* Optional text is NULL when it is absent. */
 struct replicator_cluster {
@@ -53,9 +67,12 @@ struct replicator_spec {
     const json_t *groups_included, *groups_excluded;
     bool copies_acls, copies_configs, detects_topics, starts_at_earliest, has_identical_names;
     bool syncs_groups, detects_groups, has_enhanced_sync, expects_state;
+    bool keeps_codec, is_way_back;
     const json_t *resolutions; /* may be NULL */
     int64_t cutover_id;        /* 0: none */
     int64_t cutover_quiet_ms;
+    const json_t *cutover_topics, *cutover_groups; /* NULL: absent */
+    bool is_cutover_full, cutover_accepts[RISKS];
 };
 
 /* ERR_INVALID names the member, and never quotes a secret. `document` must outlive `ret`. */

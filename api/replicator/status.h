@@ -5,7 +5,8 @@
  *    totals: {messageLag, latencyMs, records, bytes, bytesIn, loopRecords, failures},
  *    topics: [{name, targetName, partitions, messageLag, latencyMs, records, bytes}],
  *    groups: {count, syncFailures, syncedAtMs},
- *    cutover: {id, phase, message, findings: [text], partitions, groups, recordsCompared}}
+ *    cutover: {id, phase, message, findings: [text], warnings: [text], partitions, groups, recordsCompared,
+ *              full, topics: [name], progress: {offsets, offsetsTotal}}}
  *
  *   side     {reachable, clusterId, authErrors, throttleMs}
  *   problem  {code, message, sinceMs, topic, partition, group, token}; the last four are optional
@@ -16,14 +17,15 @@
  * `problemCount`, in the order of REPLICATOR_PROBLEMS. A problem has a `token` if an operator can resolve it
  * by accepting a loss (spec.h).
  *
- * `messageLag` counts the source offsets that are readable but not committed at the target, and is null when
+ * `messageLag` counts the offsets below the source's high watermark that are not copied, and is null when
  * it is unknown. `latencyMs` is the longest time from a record's timestamp to its commit within the last
  * minute, and is null if nothing was copied. `records`, `bytes` (written), `bytesIn` (read), `loopRecords`,
  * `failures`, `authErrors`, `throttleMs` and `syncFailures` count from `startedMs`.
  *
  * `cutover` is present while the spec asks for one. Its phases are WAITING_FOR_PRODUCERS, WAITING_FOR_LAG,
  * WAITING_FOR_CONSUMERS, SYNCING_OFFSETS, VERIFYING, and then READY, or FAILED with `findings`. It returns
- * to an earlier phase if the source changes again. */
+ * to an earlier phase if the source changes again. `topics` are those whose producers switch. Release 0.3.0
+ * reports neither `full` nor `warnings`, and ignores a selection. */
 #ifndef KLAMM_API_REPLICATOR_STATUS_H
 #define KLAMM_API_REPLICATOR_STATUS_H
 
@@ -52,6 +54,8 @@ enum { REPLICATOR_PROBLEMS_MAX = 200 };
     X(RECORD_REJECTED, "ReplicationError.RecordRejected")                                                    \
     X(SOURCE_BATCH_UNREADABLE, "ReplicationError.SourceBatchUnreadable")                                     \
     X(SOURCE_RECORDS_DELETED, "ReplicationError.SourceRecordsDeleted")                                       \
+    X(TOMBSTONES_MISSED, "ReplicationError.TombstonesMissed")                                                \
+    X(SOURCE_TRANSACTION_OPEN, "ReplicationError.SourceTransactionOpen")                                     \
     X(SOURCE_PARTITION_UNAVAILABLE, "ReplicationError.SourcePartitionUnavailable")                           \
     X(TARGET_PARTITION_UNAVAILABLE, "ReplicationError.TargetPartitionUnavailable")                           \
     X(SOURCE_TOPIC_DELETED, "ReplicationError.SourceTopicDeleted")                                           \
@@ -59,6 +63,7 @@ enum { REPLICATOR_PROBLEMS_MAX = 200 };
     X(TOPIC_CREATION, "TopicSyncError.Creation")                                                             \
     X(TOPIC_CONFIGURATION, "TopicSyncError.Configuration")                                                   \
     X(TOPIC_ACLS, "TopicSyncError.AccessControlLists")                                                       \
+    X(CHANGE_WITHHELD, "TopicSyncError.ChangeWithheld")                                                      \
     X(GROUP_OFFSETS, "GroupSyncError.Offsets")
 
 #define REPLICATOR_PROBLEM_NAME(name, code) PROBLEM_##name,

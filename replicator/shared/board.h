@@ -6,9 +6,16 @@
  *                 copier's problems. `topics` lists what the target needs, even before it exists there.
  *                 `verified` is true while the ids of both clusters are known to be the configured ones and
  *                 the process is not fenced. The other threads change nothing while it is false.
- *   BOARD_TOPICS  {problems, limits: {<target topic>: {maxMessageBytes, minInSyncReplicas}}}. The copier
+ *                 `origins` has its questions (replicator/state/origin.h).
+ *   BOARD_TOPICS  {problems, limits: {<target topic>: limits}, inquiries: {<source topic>: id}}. The copier
  *                 writes to a topic, including the state topic, only once it is in `limits`.
- *   BOARD_GROUPS  {problems, groups, cutover}
+ *   BOARD_GROUPS  {problems, groups, cutover, origins, ownRecords: {<source topic>: {id, found}}}
+ *
+ *   limits  {maxMessageBytes, minInSyncReplicas, source: log, target: log}; `source` only if it is readable
+ *   log     {isCompacted, isAppendTime, retentionMs, tombstoneMs}; `retentionMs` is -1 without a limit
+ *
+ * An inquiry asks whether the target topic has records that this replicator did not write. `ownRecords` has
+ * the answer, as of some time after the id was posted, for as long as the inquiry stays posted.
  *
  * Problems are posted without `sinceMs`. */
 #ifndef KLAMM_REPLICATOR_SHARED_BOARD_H

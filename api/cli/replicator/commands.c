@@ -2,20 +2,7 @@
 
 #include "api/cli/follow.h"
 #include "api/cli/replicator/lookup.h"
-
-#define SIDE_OPTIONS(side)                                                                                   \
-    { side, "CLUSTER", "name or ARN of the " side ", if it is a cluster of this klamm" },                    \
-    { side "-brokers", "LIST", "bootstrap string of an external " side ": HOST:PORT,..." },                  \
-    { side "-id", "ID", "Kafka cluster ID of an external " side ", from `kafka-cluster.sh cluster-id`" },    \
-    { side "-scram", "SECRET", "authenticate with the SASL/SCRAM user in this secret" },                     \
-    { side "-mechanism", "NAME", "SCRAM mechanism: SHA512 (default) or SHA256" },                            \
-    { side "-mtls", "SECRET", "authenticate with the client certificate in this secret" },                   \
-    { side "-iam", "SECRET", "authenticate to an external " side " with the access key in this secret" },    \
-    { side "-region", "NAME", "region of the external " side " (required for IAM)" },                        \
-    { side "-ca", "SECRET", "use TLS, and trust the CA in this secret (default: the node's CAs)" },          \
-    { side "-tls", NULL, "use TLS even without authentication or a CA" },                                    \
-    { side "-subnets", "IDS", "comma-separated subnet IDs (default: those of the klamm cluster)" },          \
-    { side "-firewall", "IDS", "comma-separated security group IDs (default: those of the klamm cluster)" }
+#include "api/cli/replicator/sides.h"
 
 #define SWITCH_OPTIONS(note)                                                                                 \
     { "new-topics", "SWITCH", "on or off: also copy topics that are created later" note },                   \
@@ -86,26 +73,6 @@ static const struct cli_option resolve_options[] = {
     { NULL, NULL, NULL },
 };
 
-static const struct cli_option cutover_options[] = {
-    { "quiet-period", "SECONDS", "how long the source must receive no records (default: 10)" },
-    { "timeout", "SECONDS", "maximum time to wait (default: 3600)" },
-    { NULL, NULL, NULL },
-};
-
-static const struct cli_option secret_options[] = {
-    { "username", "NAME", "store a SASL/SCRAM user" },
-    { "password-file", "FILE",
-      "read the password of the user (default: standard input) or of an encrypted private key from the first "
-      "line of FILE" },
-    { "certificate", "FILE", "store a client certificate and its chain, for mutual TLS" },
-    { "private-key", "FILE", "the client certificate's private key, in PEM format" },
-    { "access-key", "FILE", "store the access key in this AWS credentials file, for IAM" },
-    { "key-profile", "NAME", "profile in the file of --access-key (default: \"default\")" },
-    { "ca", "FILE", "store the CA certificates that verify a cluster's brokers" },
-    { "replace", NULL, "replace the value of an existing secret" },
-    { NULL, NULL, NULL },
-};
-
 static int show_events(struct cli *c)
 {
     OWNED_MEM char *arn = NULL;
@@ -152,19 +119,9 @@ const struct cli_command cli_replicator_commands[] = {
       1, 1, cli_event_options, CLI_CALLS, show_events },
     { "replicator logs", "REPLICATOR", "show a replicator's log", "Lines are kept for up to 15 days.", 1, 1,
       cli_log_options, CLI_CALLS, show_logs },
-    { "replicator resolve", "REPLICATOR", "accept a loss of records so that copying continues",
+    { "replicator resolve", "REPLICATOR", "accept a loss of records, or approve a withheld change",
       "Lists the topic's problems that need a decision, says what each resolution loses, and asks for "
       "confirmation. A resolution cannot be undone, and applies only to the listed problems.",
       1, 1, resolve_options, CLI_CALLS, cli_replicator_resolve },
-    { "replicator cutover", "REPLICATOR", "check that clients can switch to the target",
-      "Stop the producers and consumers at the source first. The command waits until the source is quiet and "
-      "the lag is zero, synchronizes the group offsets a last time, and verifies both clusters. It exits "
-      "with 0 only if clients can switch. The replicator keeps running.",
-      1, 1, cutover_options, CLI_CALLS, cli_replicator_cutover },
-    { "replicator secret", "NAME", "store a credential or a CA for a replicator",
-      "Creates a Secrets Manager secret in the format that replicators need, and prints its ARN. Specify one "
-      "of --username, --certificate, --access-key and --ca. For example:\n"
-      "  klamm replicator secret old-user --username mirror <password.txt",
-      1, 1, secret_options, CLI_CALLS, cli_replicator_secret },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, CLI_CALLS, NULL },
 };

@@ -257,3 +257,18 @@ int cli_replicator_cutover(struct cli *c)
     mem_free(k.message);
     return code;
 }
+
+static const struct cli_option cutover_options[] = {
+    { "quiet-period", "SECONDS", "how long the source must receive no records (default: 10)" },
+    { "timeout", "SECONDS", "maximum time to wait (default: 3600)" },
+    { NULL, NULL, NULL },
+};
+
+const struct cli_command cli_cutover_commands[] = {
+    { "replicator cutover", "REPLICATOR", "check that clients can switch to the target",
+      "Stop the producers and consumers at the source first. The command waits until the source is quiet and "
+      "the lag is zero, synchronizes the group offsets a last time, and verifies both clusters. It exits "
+      "with 0 only if clients can switch. The replicator keeps running.",
+      1, 1, cutover_options, CLI_CALLS, cli_replicator_cutover },
+    { NULL, NULL, NULL, NULL, 0, 0, NULL, CLI_CALLS, NULL },
+};

@@ -27,6 +27,8 @@ static const char *const remedies[PROBLEM_KINDS] = {
     [PROBLEM_RECORD_TOO_LARGE] = "raise max.message.bytes of the target topic, and the record is copied",
     [PROBLEM_RECORD_REJECTED] = "change the target topic's setting that rejects it, and the record is copied",
     [PROBLEM_SOURCE_BATCH_UNREADABLE] = "if the batch is corrupt, move the leadership to an intact replica",
+    [PROBLEM_TOMBSTONES_MISSED] = "if no client has switched, delete the target topic and copy it again",
+    [PROBLEM_SOURCE_TRANSACTION_OPEN] = "stop its producer, or abort it with `kafka-transactions.sh`",
     [PROBLEM_SOURCE_PARTITION_UNAVAILABLE] = FIX_PARTITION,
     [PROBLEM_TARGET_PARTITION_UNAVAILABLE] = FIX_PARTITION,
     [PROBLEM_SOURCE_TOPIC_DELETED] = "if the topic still exists, restore the permission to describe it",
@@ -48,6 +50,7 @@ static const char *const losses[PROBLEM_KINDS] = {
     [PROBLEM_RECORD_REJECTED] = ONE_RECORD,
     [PROBLEM_SOURCE_BATCH_UNREADABLE] = "the records of this batch never reach the target",
     [PROBLEM_SOURCE_RECORDS_DELETED] = "the deleted records stay missing at the target",
+    [PROBLEM_TOMBSTONES_MISSED] = "keys that were deleted at the source can stay at the target",
     [PROBLEM_SOURCE_TOPIC_DELETED] = "the deleted topic's uncopied records stay missing at the target",
 };
 

@@ -171,3 +171,26 @@ int cli_replicator_secret(struct cli *c)
         printf("%s\n", cli_text(answer, "ARN"));
     return CLI_OK;
 }
+
+static const struct cli_option secret_options[] = {
+    { "username", "NAME", "store a SASL/SCRAM user" },
+    { "password-file", "FILE",
+      "read the password of the user (default: standard input) or of an encrypted private key from the first "
+      "line of FILE" },
+    { "certificate", "FILE", "store a client certificate and its chain, for mutual TLS" },
+    { "private-key", "FILE", "the client certificate's private key, in PEM format" },
+    { "access-key", "FILE", "store the access key in this AWS credentials file, for IAM" },
+    { "key-profile", "NAME", "profile in the file of --access-key (default: \"default\")" },
+    { "ca", "FILE", "store the CA certificates that verify a cluster's brokers" },
+    { "replace", NULL, "replace the value of an existing secret" },
+    { NULL, NULL, NULL },
+};
+
+const struct cli_command cli_replicator_secret_commands[] = {
+    { "replicator secret", "NAME", "store a credential or a CA for a replicator",
+      "Creates a Secrets Manager secret in the format that replicators need, and prints its ARN. Specify one "
+      "of --username, --certificate, --access-key and --ca. For example:\n"
+      "  klamm replicator secret old-user --username mirror <password.txt",
+      1, 1, secret_options, CLI_CALLS, cli_replicator_secret },
+    { NULL, NULL, NULL, NULL, 0, 0, NULL, CLI_CALLS, NULL },
+};
