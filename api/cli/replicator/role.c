@@ -68,10 +68,15 @@ static void allow_secret(json_t *statements, const char *arn)
 
 static json_t *build_policy(const json_t *request)
 {
-    static const char *const secrets[] = { "clientAuthentication.saslScram.secretArn",
-                                           "clientAuthentication.mTLS.secretArn",
-                                           "clientAuthentication.iam.secretArn",
-                                           "encryptionInTransit.rootCaCertificate" };
+    static const char *const secrets[] = {
+        "clientAuthentication.saslScram.secretArn",
+        "clientAuthentication.saslPlain.secretArn",
+        "clientAuthentication.saslOAuthBearer.clientCredentials.tokenRequestSecretArn",
+        "clientAuthentication.saslOAuthBearer.tokenEndpointTlsCertificateArn",
+        "clientAuthentication.mTLS.secretArn",
+        "clientAuthentication.iam.secretArn",
+        "encryptionInTransit.rootCaCertificate",
+    };
     const json_t *flow = json_array_get(json_object_get(request, "replicationInfoList"), 0), *side;
     json_t *statements = json_array();
     size_t i;
