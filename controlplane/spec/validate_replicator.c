@@ -55,6 +55,8 @@ static const struct member flow_members[] = {
     { .name = "targetCompressionType", .kind = MEMBER_TEXT, .required = true, .values = codecs },
     OBJECT("topicReplication", true, topics),
     OBJECT("consumerGroupReplication", true, groups),
+    BOOLEAN("keepSourceCompression", false),
+    BOOLEAN("wayBack", false),
     END,
 };
 static const struct member log_delivery[] = { OBJECT("replicatorLogDelivery", false, members_logs), END };
@@ -268,25 +270,29 @@ static void remove_side_names(json_t *flow)
     }
 }
 
-static json_t *make_default_flow(void)
+static json_t *make_default_flow(bool is_way_back)
 {
     return json_pack("{s:{s:[], s:b, s:b, s:b, s:{s:s}, s:{s:s}}, s:{s:[], s:b, s:b, s:s}}",
-                     "topicReplication", "topicsToExclude", "copyAccessControlListsForTopics", true,
-                     "copyTopicConfigurations", true, "detectAndCopyNewTopics", true, "startingPosition",
-                     "type", positions[0], "topicNameConfiguration", "type", namings[0],
+                     "topicReplication", "topicsToExclude", "copyAccessControlListsForTopics", !is_way_back,
+                     "copyTopicConfigurations", !is_way_back, "detectAndCopyNewTopics", true,
+                     "startingPosition", "type", positions[0], "topicNameConfiguration", "type", namings[0],
                      "consumerGroupReplication", "consumerGroupsToExclude", "detectAndCopyNewConsumerGroups",
                      true, "synchroniseConsumerGroupOffsets", true, "consumerGroupOffsetSyncMode",
                      sync_modes[0]);
 }
 
-static void check_sync_mode(const json_t *flow, struct refusal *all)
+static void check_naming(const json_t *flow, struct refusal *all)
 {
     const json_t *names =
         json_object_get(json_object_get(flow, "topicReplication"), "topicNameConfiguration");
     const char *mode =
         get_nonempty_text(json_object_get(flow, "consumerGroupReplication"), "consumerGroupOffsetSyncMode");
 
-    if (is_equal(mode, "ENHANCED") && !is_equal(get_nonempty_text(names, "type"), "IDENTICAL"))
+    if (is_equal(get_nonempty_text(names, "type"), "IDENTICAL"))
+        return;
+    if (json_object_get(flow, "wayBack"))
+        ADD_REFUSAL(all, "wayBack", "wayBack requires the topicNameConfiguration IDENTICAL.");
+    if (is_equal(mode, "ENHANCED"))
         ADD_REFUSAL(all, "consumerGroupOffsetSyncMode",
                     "consumerGroupOffsetSyncMode ENHANCED requires the topicNameConfiguration IDENTICAL.");
 }
@@ -296,14 +302,18 @@ static json_t *take_flow(const json_t *in, const json_t *clusters, size_t ret_in
 {
     const json_t *list = get_list(in, "replicationInfoList", 1, all);
     json_auto_t *given = list ? members_take(flow_members, json_array_get(list, 0), all) : NULL;
-    json_t *flow = make_default_flow();
+    json_t *flow = make_default_flow(json_is_true(json_object_get(given, "wayBack")));
 
     if (given && clusters)
         find_sides(given, clusters, ret_indexes, all);
     json_object_update_recursive(flow, given);
     remove_side_names(flow);
+    /* Without klamm's additions, a description has only MSK's members. */
+    for (const struct member *m = flow_members; m->name; m++)
+        if (json_is_false(json_object_get(flow, m->name)))
+            json_object_del(flow, m->name);
     check_filters(flow, all);
-    check_sync_mode(flow, all);
+    check_naming(flow, all);
     return flow;
 }
 

@@ -105,6 +105,23 @@ def check_refusals(k, sides):
     assert not list_roles(k) and not query(k, "list")
 
 
+def check_way_back(k, sides):
+    """The replicator `first` copies between `sides`, with identical names."""
+    back = re.sub("source|target", lambda side: "target" if side[0] == "source" else "source", sides)
+    assert "requires --topic-names" in expect(k, 2, f"create back {back} --way-back on")
+    for options, has_notice, expected in (
+            (back, True, (True, False, False)), (f"{back} --copy-acls on", True, (True, False, True)),
+            (f"{back} --way-back off", False, (None, True, True)), (sides, False, (None, True, True)),
+            (f"{sides} --way-back on", False, (True, False, False))):
+        output = expect(k, 0, f"create back {options} --topic-names identical --no-wait")
+        flow = query(k, "describe", "back")["replicationInfoList"][0]
+        topics = flow["topicReplication"]
+        assert ("using --way-back on" in output) == has_notice and flow["keepSourceCompression"], output
+        assert (flow.get("wayBack"), topics["copyTopicConfigurations"],
+                topics["copyAccessControlListsForTopics"]) == expected, options
+        expect(k, 0, "delete back")
+
+
 def options_become_requests_that_the_aws_sdk_reads_back():
     """Without nodes, no process starts, so nothing connects to the two addresses."""
     with Parts() as k:
@@ -130,6 +147,7 @@ def options_become_requests_that_the_aws_sdk_reads_back():
             assert re.search(f"^{line}", text, re.M), text
         assert re.search("^lag +unknown$", expect(k, 0, "status first"), re.M)
         assert "CREATING" in expect(k, 1, "cutover first")
+        check_way_back(k, sides)
 
         role, = list_roles(k)
         assert "replicator first-2" in expect(k, 0, f"create first-2 {sides} --role {role} --dry-run")

@@ -66,6 +66,19 @@ static int send_creation(struct cli *c, json_t *request, json_t **ret)
     return code;
 }
 
+/* An older klammd ignores the members that it does not know. */
+static void warn_of_ignored_members(struct cli *c, const json_t *request, const char *arn)
+{
+    static const char *const members[][2] = { { "keepSourceCompression", "--compression source" },
+                                              { "wayBack", "--way-back on" } };
+    json_auto_t *description = cli_try_get(c, REPLICATORS_PATH "/%s", arn);
+
+    for (size_t i = 0; description && i < ARRAY_LEN(members); i++)
+        if (json_is_true(json_object_get(lookup_flow(request), members[i][0])) &&
+            !json_object_get(lookup_flow(description), members[i][0]))
+            cli_fail(CLI_OK, "warning: %s has no effect, because klammd is too old", members[i][1]);
+}
+
 int cli_replicator_create(struct cli *c)
 {
     json_auto_t *request = NULL;
@@ -77,8 +90,10 @@ int cli_replicator_create(struct cli *c)
         code = request_build_create(c, &request);
     if (!code)
         code = send_creation(c, request, &answer);
-    if (!code)
-        code = await_running(c, "CREATING", deadline_ms, &answer);
+    if (code)
+        return code;
+    warn_of_ignored_members(c, request, cli_text(answer, "replicatorArn"));
+    code = await_running(c, "CREATING", deadline_ms, &answer);
     if (!code && c->json)
         cli_print_json(answer);
     else if (!code)

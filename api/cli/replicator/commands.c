@@ -26,7 +26,10 @@ static const struct cli_option create_options[] = {
     SWITCH_OPTIONS(" (default: on)"),
     { "start", "POSITION", "latest (default) copies only new records; earliest also copies existing ones" },
     { "topic-names", "STYLE", "names at the target: prefixed (default) for ALIAS.TOPIC, or identical" },
-    { "compression", "CODEC", "compression at the target: none (default), gzip, snappy, lz4 or zstd" },
+    { "compression", "CODEC", "codec at the target: source (default), none, gzip, snappy, lz4 or zstd" },
+    { "way-back", "SWITCH",
+      "on or off: protect a target that clients are leaving; --copy-configs and --copy-acls then default to "
+      "off (default: on with identical names, if an opposite replicator copies from the external target)" },
     { "offset-sync", "MODE", "legacy (default), or enhanced to translate offsets in both directions" },
     { "role", "ROLE", "name or ARN of the service execution role (default: create one)" },
     { "description", "TEXT", "description of the replicator" },

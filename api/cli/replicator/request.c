@@ -31,7 +31,7 @@ static const struct setting {
 /* The first value is the default. */
 struct choice {
     const char *option, *expected;
-    const char *values[6];
+    const char *values[7];
 };
 
 static const struct choice start_choice = { "start", "latest or earliest", { "LATEST", "EARLIEST" } };
@@ -40,8 +40,8 @@ static const struct choice names_choice = { "topic-names",
                                             "prefixed or identical",
                                             { "PREFIXED_WITH_SOURCE_CLUSTER_ALIAS", "IDENTICAL" } };
 static const struct choice codec_choice = { "compression",
-                                            "none, gzip, snappy, lz4 or zstd",
-                                            { "NONE", "GZIP", "SNAPPY", "LZ4", "ZSTD" } };
+                                            "source, none, gzip, snappy, lz4 or zstd",
+                                            { "SOURCE", "NONE", "GZIP", "SNAPPY", "LZ4", "ZSTD" } };
 
 /* Jansson would drop such a value silently. */
 static int check_encoding(const struct args *args)
@@ -134,6 +134,10 @@ static int add_choices(const struct cli *c, json_t *flow)
         return CLI_USAGE;
     json_object_set_new(topics, "startingPosition", json_pack("{s:s}", "type", start));
     json_object_set_new(topics, "topicNameConfiguration", json_pack("{s:s}", "type", names));
+    if (codec == codec_choice.values[0]) {
+        json_object_set_new(flow, "keepSourceCompression", json_true());
+        codec = "NONE";
+    }
     json_object_set_new(flow, "targetCompressionType", json_string(codec));
     json_object_set_new(json_object_get(flow, sections[1]), "consumerGroupOffsetSyncMode", json_string(sync));
     return CLI_OK;
@@ -201,6 +205,72 @@ static int read_request(const struct cli *c, const char *path, json_t **ret)
     return CLI_OK;
 }
 
+static bool has_identical_names(const json_t *flow)
+{
+    return strcmp(cli_text(flow, "topicReplication.topicNameConfiguration.type"), "IDENTICAL") == 0;
+}
+
+static bool is_same_cluster(const json_t *a, const json_t *b)
+{
+    const char *path = json_object_get(a, "amazonMskCluster") ? "amazonMskCluster.mskClusterArn"
+                                                              : "apacheKafkaCluster.apacheKafkaClusterId";
+
+    return json_equal(cli_at(a, path), cli_at(b, path));
+}
+
+/* Creating a replicator does not require the permission to read others, so a failure is only a warning. */
+static bool detect_way_back(struct cli *c, const json_t *source, const json_t *target)
+{
+    json_auto_t *page = cli_try_get(c, REPLICATORS_PATH "%s", ""); /* one page holds all replicators */
+    bool is_known = page != NULL;
+    json_t *one;
+    size_t i;
+
+    json_array_foreach (json_object_get(page, "replicators"), i, one) {
+        json_auto_t *other = NULL;
+
+        if (!is_same_cluster(source, lookup_side(one, REPLICATOR_TARGET)) ||
+            !is_same_cluster(target, lookup_side(one, REPLICATOR_SOURCE)))
+            continue;
+        other = cli_try_get(c, REPLICATORS_PATH "/%s", cli_text(one, "replicatorArn"));
+        is_known = is_known && other;
+        if (!has_identical_names(lookup_flow(other)) || json_object_get(lookup_flow(other), "wayBack"))
+            continue;
+        cli_fail(CLI_OK,
+                 "using --way-back on, because %s copies in the opposite direction: the target's topics, "
+                 "configurations and ACLs change only on request; for a second site, specify --way-back off",
+                 cli_text(one, "replicatorName"));
+        return true;
+    }
+    if (!is_known)
+        cli_fail(CLI_OK, "warning: cannot read the other replicators; if clients are moving away from the "
+                         "target, specify --way-back on");
+    return false;
+}
+
+static int add_way_back(struct cli *c, const json_t *clusters, json_t *flow)
+{
+    const json_t *target = json_array_get(clusters, REPLICATOR_TARGET);
+    json_t *topics = json_object_get(flow, sections[0]);
+    json_auto_t *given = json_object();
+    int code = cli_add_switch(c, "way-back", given, "switch");
+    bool is_on = json_is_true(cli_at(given, "switch.enabled"));
+
+    if (!args_get(c->args, "way-back"))
+        is_on = has_identical_names(flow) && json_object_get(target, "apacheKafkaCluster") &&
+                detect_way_back(c, json_array_get(clusters, REPLICATOR_SOURCE), target);
+    if (!is_on)
+        return code;
+    if (!has_identical_names(flow))
+        return cli_fail(CLI_USAGE, "--way-back on requires --topic-names identical");
+    json_object_set_new(flow, "wayBack", json_true());
+    if (!args_get(c->args, "copy-configs"))
+        json_object_set_new(topics, "copyTopicConfigurations", json_false());
+    if (!args_get(c->args, "copy-acls"))
+        json_object_set_new(topics, "copyAccessControlListsForTopics", json_false());
+    return CLI_OK;
+}
+
 int request_build_create(struct cli *c, json_t **ret)
 {
     json_t *clusters, *flow, *tags;
@@ -225,7 +295,9 @@ int request_build_create(struct cli *c, json_t **ret)
         code = add_log_delivery(c, NULL, *ret);
     if (!code)
         code = sides_add(c, "source", clusters, flow);
-    return code ? code : sides_add(c, "target", clusters, flow);
+    if (!code)
+        code = sides_add(c, "target", clusters, flow);
+    return code ? code : add_way_back(c, clusters, flow);
 }
 
 static void name_side(json_t *request, const char *name, const json_t *side)
