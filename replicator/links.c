@@ -86,6 +86,7 @@ static void dial(struct link *link, const struct link_address *to)
                                     .response_bytes_max = FETCH_RESPONSE_BYTES_MAX,
                                     .connect_timeout_ms = CONNECT_MS,
                                     .frees_buffers = true,
+                                    .awaits_transfers = true,
                                     .up = handle_up,
                                     .down = handle_down,
                                     .ctx = link };

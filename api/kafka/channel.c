@@ -2,6 +2,8 @@
 
 #include <errno.h>
 #include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <sys/ioctl.h>
@@ -21,7 +23,7 @@
 #include "common/threads/streams.h"
 #include "common/tls/tls.h"
 
-enum { READ_STEP = 64 * 1024, CONNECT_MS = 10000, TRUST_CHECK_MS = 1000 };
+enum { READ_STEP = 64 * 1024, CONNECT_MS = 10000, TRUST_CHECK_MS = 1000, TRANSFER_PAUSE_MS = 5000 };
 
 struct call {
     struct list node;
@@ -195,11 +197,39 @@ static bool dial_next_address(struct kf_channel *c)
     return true;
 }
 
+/* The kernel sends from its buffer long after a write, so only it knows. A retransmission is no progress. */
+static bool is_transferring(const struct kf_channel *c)
+{
+    struct tcp_info info;
+    socklen_t n = sizeof(info);
+
+    return !getsockopt(c->watch.fd, IPPROTO_TCP, TCP_INFO, &info, &n) &&
+           (info.tcpi_last_data_recv < TRANSFER_PAUSE_MS ||
+            (info.tcpi_last_data_sent < TRANSFER_PAUSE_MS && info.tcpi_last_ack_recv < TRANSFER_PAUSE_MS));
+}
+
+/* Returns false if a call has timed out. */
+static bool extend_deadlines(struct kf_channel *c)
+{
+    int64_t now_ms = loop_now_ms(c->o.loop);
+
+    list_each_item (call, &c->calls, struct call, node) {
+        if (!call->deadline_ms || call->deadline_ms > now_ms)
+            continue;
+        if (!c->o.awaits_transfers ||
+            (call->api != kf_api(KF_API_FETCH) && call->api != kf_api(KF_API_PRODUCE)) || !is_transferring(c))
+            return false;
+        call->deadline_ms = now_ms + TRANSFER_PAUSE_MS;
+    }
+    arm(c);
+    return true;
+}
+
 static void on_timer(struct loop_timer *t)
 {
     struct kf_channel *c = container_of(t, struct kf_channel, timer);
 
-    if (!c->dialled && dial_next_address(c))
+    if (c->up ? extend_deadlines(c) : !c->dialled && dial_next_address(c))
         return;
     fail(c, ERR_TIMEOUT, c->up ? "the request timed out" : "the connection attempt timed out");
 }

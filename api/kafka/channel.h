@@ -31,6 +31,7 @@ struct kf_channel_options {
     size_t response_bytes_max;  /* 0 means REQUEST_BYTES_MAX */
     struct streams *streams;    /* network threads for a busy channel; NULL: none; kept */
     bool frees_buffers;         /* keeps no large buffer between calls */
+    bool awaits_transfers;      /* Fetch and Produce do not time out while the connection moves data */
     void (*up)(void *ctx);      /* calls may be made; NULL is fine */
     void (*down)(void *ctx, err_t e, const char *reason); /* may free the channel */
     void *ctx;

@@ -9,6 +9,9 @@
 #include "api/kafka/msg/produce.h"
 #include "common/limits.h"
 
+/* A client with a shorter timeout wants an answer soon or not at all. */
+enum { LONG_TIMEOUT_MS = 10000 };
+
 struct kf_client {
     struct loop *loop;
     struct kf_channel *channel;
@@ -66,6 +69,7 @@ err_t kf_client_new_secure(const char *host, uint16_t port, const struct kf_secu
     OWNED(kf_client) c = mem_new(struct kf_client);
     struct kf_channel_options o = {
         .host = host, .port = port, .client_id = "klamm", .connect_timeout_ms = timeout_ms,
+        .awaits_transfers = timeout_ms >= LONG_TIMEOUT_MS,
         .security = security, .up = on_up, .down = on_down, .ctx = c,
         .response_bytes_max = FETCH_RESPONSE_BYTES_MAX,
     };

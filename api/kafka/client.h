@@ -11,7 +11,8 @@
 
 struct kf_client;
 
-/* Dials and asks for ApiVersions within `timeout_ms`, which also bounds every later call.
+/* Dials and asks for ApiVersions within `timeout_ms`, which also bounds every later call. If it is at least
+ * 10 s, Fetch and Produce can take longer while their data is moving.
  * ERR_UNREACHABLE, ERR_TIMEOUT, ERR_CLOSED, ERR_INVALID (host): `reterr` says which node. */
 err_t kf_client_new(const char *host, uint16_t port, int64_t timeout_ms, struct kf_client **ret,
                     struct why *reterr);
