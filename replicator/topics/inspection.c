@@ -5,7 +5,7 @@
 #include "replicator/topics/describe.h"
 
 /* Kafka's defaults, for a cluster that hides these settings. */
-enum { DEFAULT_MESSAGE_BYTES = 1048588, DEFAULT_IN_SYNC_REPLICAS = 1 };
+enum { DEFAULT_MESSAGE_BYTES = 1048588, DEFAULT_IN_SYNC_REPLICAS = 1, DEFAULT_TOMBSTONE_MS = 86400000 };
 
 static void record_existence(struct synced_topic *topic,
                              const struct kf_metadata_response_metadata_response_topic *m)
@@ -127,25 +127,67 @@ bool inspect_state_topic(struct topic_table *t, struct arena *a)
     return true;
 }
 
+static bool has_policy(const struct topic_config *c, const char *policy)
+{
+    const char *policies = topic_config_find(c, "cleanup.policy");
+
+    return policies && config_list_has(policies, policy);
+}
+
+static bool is_append_time(const struct topic_config *c)
+{
+    return str_is(str_of(topic_config_find(c, "message.timestamp.type")), "LogAppendTime");
+}
+
+static json_t *describe_log(const struct topic_config *c)
+{
+    return json_pack("{s:b, s:b, s:I, s:I}", "isCompacted", has_policy(c, "compact"), "isAppendTime",
+                     is_append_time(c), "retentionMs",
+                     has_policy(c, "delete") ? read_number(c, "retention.ms", -1) : -1, "tombstoneMs",
+                     read_number(c, "delete.retention.ms", DEFAULT_TOMBSTONE_MS));
+}
+
+/* A source that overrides the type can be a copy of the target, whose type is then the intended one. */
+static bool expects_own_timestamps(const struct topic_config *source)
+{
+    for (size_t i = 0; i < source->n; i++)
+        if (strcmp(source->items[i].name, "message.timestamp.type") == 0)
+            return !source->items[i].is_override && !is_append_time(source);
+    return false;
+}
+
+/* `source` is NULL if it could not be read, and its last description then stays. */
+static void record_topic(const struct topic_table *t, struct synced_topic *topic,
+                         const struct topic_config *source, const struct topic_config *target)
+{
+    json_t *source_log =
+        source ? describe_log(source) : json_incref(json_object_get(topic->limits, "source"));
+
+    record_limits(topic, target);
+    json_object_update_new(topic->limits,
+                           json_pack("{s:o*, s:o}", "source", source_log, "target", describe_log(target)));
+    if (is_append_time(target) && source && expects_own_timestamps(source) && !t->settings->spec.is_way_back)
+        problem_set(&topic->problems[STEP_LIMITS], PROBLEM_TOPIC_CONFIGURATION, topic->name,
+                    "Topic %s at the target has message.timestamp.type=LogAppendTime, so the copies lose "
+                    "their timestamps. Set it to CreateTime.",
+                    topic->target_name);
+}
+
 static bool inspect_batch(struct topic_table *t, struct synced_topic *const *topics, size_t n)
 {
     static const char *const keys[] = { "max.message.bytes", "min.insync.replicas", "message.timestamp.type",
-                                        NULL };
+                                        "cleanup.policy", "retention.ms", "delete.retention.ms", NULL };
     OWNED_ARENA a = { 0 };
     const struct description *d = describe_topics(t, REPLICATOR_TARGET, topics, n, keys, &a);
+    const struct description *sources =
+        d && t->is_source_reachable ? describe_topics(t, REPLICATOR_SOURCE, topics, n, keys, &a) : NULL;
 
-    for (size_t i = 0; d && i < n; i++) {
-        if (d[i].error) {
+    for (size_t i = 0; d && i < n; i++)
+        if (d[i].error)
             report_description_error(topics[i], STEP_LIMITS, REPLICATOR_TARGET, d[i].error);
-            continue;
-        }
-        record_limits(topics[i], &d[i].config);
-        if (str_is(str_of(topic_config_find(&d[i].config, "message.timestamp.type")), "LogAppendTime"))
-            problem_set(&topics[i]->problems[STEP_LIMITS], PROBLEM_TOPIC_CONFIGURATION, topics[i]->name,
-                        "Topic %s at the target has message.timestamp.type=LogAppendTime, so the copies lose "
-                        "their timestamps. Set it to CreateTime.",
-                        topics[i]->target_name);
-    }
+        else
+            record_topic(t, topics[i], sources && !sources[i].error ? &sources[i].config : NULL,
+                         &d[i].config);
     return d != NULL;
 }
 
