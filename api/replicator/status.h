@@ -15,7 +15,7 @@
  * RUNNING whatever problems follow. FENCED means that a higher generation has replaced the process.
  * `revision` is that of the spec in effect. `problems` has the first REPLICATOR_PROBLEMS_MAX of
  * `problemCount`, in the order of REPLICATOR_PROBLEMS. A problem has a `token` if an operator can resolve it
- * by accepting a loss (spec.h).
+ * by accepting a loss or approving a change (spec.h). handover.h defines further members.
  *
  * `messageLag` counts the offsets below the source's high watermark that are not copied, and is null when
  * it is unknown. `latencyMs` is the longest time from a record's timestamp to its commit within the last

@@ -79,6 +79,8 @@ static const struct example examples[] = {
     { "KlammResolveReplicatorProblems", REPLICATOR, NULL, "", "{\"topic\": \"t\"}", "has not reported" },
     { "KlammStartReplicatorCutover", REPLICATOR, NULL, "", "", NULL },
     { "KlammEndReplicatorCutover", REPLICATOR, NULL, "", "", NULL },
+    { "KlammUnblockReplicatorTopics", REPLICATOR, NULL, "", "{\"topics\": [\"t\"]}", "No blocked topic" },
+    { "KlammFinishReplicatorTopics", REPLICATOR, NULL, "", "", "has not reported" },
     { "UpdateRebalancing", NULL, NULL, "", "{" VERSION ", \"rebalancing\": {\"status\": \"PAUSED\"}}",
       "Express" },
     { "PutClusterPolicy", NULL, NULL, "", "{\"policy\": \"" POLICY "\"}", NULL },

@@ -24,7 +24,7 @@ struct replicator {
 
     /* What the process needs beyond these (api/replicator/spec.h). */
     json_t *resolutions; /* an array of tokens */
-    json_t *cutover;     /* {id, quietMs}; empty if no check is requested */
+    json_t *cutover;     /* see also fleet/replicators/handover.h; empty if no check is requested */
 
     int64_t phase_recorded_ms; /* of the last event about the cutover, by the monotonic clock; not stored */
 };

@@ -225,6 +225,12 @@ def cutover_succeeds_only_on_a_fresh_verdict_of_its_own_check():
         output = k.play([*doubtful, make_status("VERIFYING"), make_status("READY")], 0, "cutover", "--quiet-period 3")
         assert "VERIFYING" in output and "bootstrap.servers to west:9092" in output and "east.TOPIC" in output
         assert k.changes == ["POST {'quietSeconds': 3}", "DELETE {}"]
+        assert "older release" in output and "too old" in k.play([make_status("READY")], 1, "cutover", "--full")
+        ready = make_status("READY")
+        ready["cutover"].update(full=False, topics=["a", "ab"], warnings=[f"a risk{ESCAPE}"])
+        output = k.play([ready], 0, "cutover", "--topics a.* --groups= --accept partitions")
+        assert "producers of a, ab" in output and "warning: a risk" in output and "groups that" not in output, output
+        assert k.changes[0] == "POST {'topics': ['a.*'], 'groups': [], 'accept': ['partitions']}"
         assert "- a finding" in k.play([make_status("FAILED")], 1, "cutover") and k.changes[1:] == ["DELETE {}"]
         assert "replaced" in k.play([make_status("READY", checked=8, cutoverId=8)], 1, "cutover")
         assert k.changes == ["POST {}"]

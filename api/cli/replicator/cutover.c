@@ -3,15 +3,17 @@
 #include <stdio.h>
 
 #include "api/cli/replicator/commands.h"
+#include "api/cli/replicator/handover.h"
 #include "api/cli/replicator/lookup.h"
 #include "api/cli/replicator/problems.h"
 #include "common/clock.h"
+#include "common/json.h"
 
 enum { QUIET_S_MAX = 3600, END_MS = 60000, REPEAT_MS = 5000 };
 
 struct cutover {
     struct cli *cli;
-    json_t *description;
+    json_t *description, *request;
     char *path, *status_path;
     int64_t deadline_ms;
     json_int_t id;
@@ -117,13 +119,25 @@ static int read_progress(struct cutover *k)
     return CLI_OK;
 }
 
+/* Release 0.3.0 ignores every parameter but the quiet period, and its report lacks `full`. */
+static int check_release(const struct cutover *k)
+{
+    if (cli_at(k->status, "cutover.full"))
+        return CLI_OK;
+    if (json_object_size(k->request) > (json_object_get(k->request, "quietSeconds") ? 1U : 0U))
+        return cli_fail(CLI_REFUSED, "the replicator's process is too old for --topics, --groups, --full, "
+                                     "--accept and --block-writes; upgrade its node");
+    return cli_fail(CLI_OK, "warning: the replicator's process is of an older release, which compares only "
+                            "the last records; upgrade its node for a complete check");
+}
+
 static int await_verdict(struct cutover *k)
 {
     for (;; (void)poll(NULL, 0, REPLICATOR_POLL_MS)) {
         int code = read_progress(k);
 
         if (code || is_in_phase(k, "READY"))
-            return code;
+            return code ? code : check_release(k);
         if (is_in_phase(k, "FAILED"))
             return CLI_REFUSED;
         if (is_interrupted || clock_mono_ms() >= k->deadline_ms)
@@ -150,12 +164,39 @@ static json_t *fetch_bootstrap(struct cli *c, const json_t *target)
     return cli_try_get(c, "/v1/clusters/%s/bootstrap-brokers", arn);
 }
 
+static void print_list(const char *label, const json_t *list)
+{
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (list, i, item) {
+        OWNED_MEM char *text = cli_copy_printable(json_is_string(item) ? json_string_value(item) : "");
+
+        printf("%s%s%s", i ? ", " : label, text, i + 1 == json_array_size(list) ? "\n" : "");
+    }
+}
+
+static void print_selection(const struct cutover *k, const char *target)
+{
+    const json_t *groups = json_object_get(k->request, "groups");
+
+    if (!groups && !json_object_get(k->request, "topics")) {
+        printf("Clients can switch to %s now.\n", target);
+        return;
+    }
+    printf("These clients can switch to %s now:\n", target);
+    print_list("- the producers of ", cli_at(k->status, "cutover.topics"));
+    print_list("- the consumer groups that match ", groups);
+    if (!groups)
+        printf("- the consumer groups that read these topics\n");
+}
+
 static void print_ready(const struct cutover *k, const json_t *target, const json_t *bootstrap)
 {
     const json_t *flow = lookup_flow(k->description), *check = json_object_get(k->status, "cutover");
     OWNED_MEM char *name = lookup_side_name(target);
 
-    printf("Clients can switch to %s now.\n", name);
+    print_selection(k, name);
     printf("Verified partitions: %s, consumer groups: %s, records compared: %s.\n\n",
            cli_text(check, "partitions"), cli_text(check, "groups"), cli_text(check, "recordsCompared"));
     if (!json_object_get(target, "amazonMskCluster")) {
@@ -173,6 +214,10 @@ static void print_ready(const struct cutover *k, const json_t *target, const jso
         printf("Group offsets were not copied, because --sync-offsets is off.\n");
     if (strcmp(cli_text(flow, "topicReplication.startingPosition.type"), "EARLIEST") != 0)
         printf("Records older than the replicator were not copied, because it has --start latest.\n");
+    if (json_get_bool(k->request, "blockWrites"))
+        printf("The source's topics reject all writes, including those of a way back, until you run "
+               "`klamm replicator unblock %s`.\n",
+               cli_text(k->description, "replicatorName"));
 }
 
 static void print_obstacles(const json_t *status, const char *replicator)
@@ -182,6 +227,8 @@ static void print_obstacles(const json_t *status, const char *replicator)
     size_t i;
 
     lookup_make_printable(copy);
+    json_array_foreach (cli_at(copy, "cutover.warnings"), i, item)
+        fprintf(stderr, "warning: %s\n", json_is_string(item) ? json_string_value(item) : "");
     json_array_foreach (cli_at(copy, "cutover.findings"), i, item)
         fprintf(stderr, "- %s\n", json_is_string(item) ? json_string_value(item) : "");
     json_array_foreach (json_object_get(copy, "problems"), i, item) {
@@ -212,43 +259,62 @@ static int report_verdict(const struct cutover *k, int code)
     return cli_fail(code, "the cutover check failed; do not switch the clients");
 }
 
-static int run_check(struct cutover *k, const json_t *request)
+static int run_check(struct cutover *k)
 {
     json_auto_t *answer = NULL;
     int code;
 
     if (k->cli->dry)
-        return cli_call(k->cli, "POST", k->path, request, NULL);
+        return cli_call(k->cli, "POST", k->path, k->request, NULL);
     catch_signals();
-    code = call_patiently(k, "POST", k->path, request, &answer);
+    code = call_patiently(k, "POST", k->path, k->request, &answer);
     if (code)
         return code == CLI_TIMEOUT ? report_verdict(k, code) : code;
     k->id = json_integer_value(json_object_get(answer, "id"));
     code = report_verdict(k, await_verdict(k));
     (void)fflush(stdout);
-    if (!k->is_replaced && code != CLI_NOT_FOUND)
-        end_check(k);
+    if (k->is_replaced || code == CLI_NOT_FOUND)
+        return code;
+    end_check(k);
+    if (code && json_get_bool(k->request, "blockWrites")) {
+        fprintf(stderr, "Lifting the write blocks of this check.\n");
+        (void)blocks_await_lifting(k->cli, k->description, k->deadline_ms);
+    }
+    return code;
+}
+
+static int build_request(const struct cli *c, json_t *request)
+{
+    static const char *const lists[] = { "topics", "groups", "accept" };
+    int64_t quiet_s = 0;
+    int code = cli_read_number(c->args, "quiet-period", 1, QUIET_S_MAX, &quiet_s);
+
+    for (size_t i = 0; !code && i < ARRAY_LEN(lists); i++)
+        code = cli_add_list(c, lists[i], request);
+    if (quiet_s)
+        json_object_set_new(request, "quietSeconds", json_integer(quiet_s));
+    if (args_get(c->args, "full"))
+        json_object_set_new(request, "full", json_true());
+    if (args_get(c->args, "block-writes"))
+        json_object_set_new(request, "blockWrites", json_true());
     return code;
 }
 
 int cli_replicator_cutover(struct cli *c)
 {
-    struct cutover k = { .cli = c };
     json_auto_t *request = json_object();
-    int64_t quiet_s = 0;
-    int code = lookup_deadline(c, &k.deadline_ms);
+    struct cutover k = { .cli = c, .request = request, .deadline_ms = INT64_MAX };
+    int code = build_request(c, request);
 
-    if (!code)
-        code = cli_read_number(c->args, "quiet-period", 1, QUIET_S_MAX, &quiet_s);
+    if (!code && (args_get(c->args, "timeout") || !args_get(c->args, "full")))
+        code = lookup_deadline(c, &k.deadline_ms);
     if (!code)
         code = lookup_description(c, &k.description);
     if (code)
         return code;
-    if (quiet_s)
-        json_object_set_new(request, "quietSeconds", json_integer(quiet_s));
     k.path = lookup_route(k.description, "cutover");
     k.status_path = lookup_route(k.description, "status");
-    code = run_check(&k, request);
+    code = run_check(&k);
     json_decref(k.description);
     json_decref(k.status);
     mem_free(k.path);
@@ -259,8 +325,28 @@ int cli_replicator_cutover(struct cli *c)
 }
 
 static const struct cli_option cutover_options[] = {
+    { "topics", "REGEX",
+      "only these topics' producers switch, and by default their groups; can be repeated" },
+    { "groups", "REGEX", "only these consumer groups switch; can be repeated; '' selects none" },
+    { "full", NULL, "compare every record" },
+    { "accept", "KIND",
+      "only warn about foreign-records, missing-records, group-offsets or partitions; can be repeated" },
+    { "block-writes", NULL, "first make the source's topics reject writes; undone unless the check passes" },
     { "quiet-period", "SECONDS", "how long the source must receive no records (default: 10)" },
-    { "timeout", "SECONDS", "maximum time to wait (default: 3600)" },
+    { "timeout", "SECONDS", "maximum time to wait (default: 3600, or no limit with --full)" },
+    { NULL, NULL, NULL },
+};
+
+static const struct cli_option unblock_options[] = {
+    { "topics", "REGEX", "only the topics whose whole name matches; can be repeated" },
+    { "forget", NULL, "leave the blocks in place, and print the settings that would lift them" },
+    { "timeout", "SECONDS", "maximum time to wait (default: 120)" },
+    { NULL, NULL, NULL },
+};
+
+static const struct cli_option finish_options[] = {
+    { "topics", "REGEX", "only the topics whose whole name at the source matches; can be repeated" },
+    { "timeout", "SECONDS", "maximum time to wait (default: 120)" },
     { NULL, NULL, NULL },
 };
 
@@ -270,5 +356,14 @@ const struct cli_command cli_cutover_commands[] = {
       "the lag is zero, synchronizes the group offsets a last time, and verifies both clusters. It exits "
       "with 0 only if clients can switch. The replicator keeps running.",
       1, 1, cutover_options, CLI_CALLS, cli_replicator_cutover },
+    { "replicator unblock", "REPLICATOR", "allow writes to the source's topics again",
+      "Restores the settings that `klamm replicator cutover --block-writes` replaced. A replicator can be "
+      "deleted only after its blocks are lifted or forgotten.",
+      1, 1, unblock_options, CLI_CALLS, cli_replicator_unblock },
+    { "replicator finish", "REPLICATOR", "give moved topics the source's timestamp settings",
+      "Copying needs CreateTime and unlimited timestamp bounds at the target. Run this command after the "
+      "cutover check, before the producers start there. It also lists the source's overrides that the target "
+      "lacks. It is refused while records remain to be copied.",
+      1, 1, finish_options, CLI_CALLS, cli_replicator_finish },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, CLI_CALLS, NULL },
 };

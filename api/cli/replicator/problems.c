@@ -36,6 +36,7 @@ static const char *const remedies[PROBLEM_KINDS] = {
     [PROBLEM_TOPIC_CREATION] = "correct what the message names, or create the topic at the target yourself",
     [PROBLEM_TOPIC_CONFIGURATION] = "change the setting that the message names, or set `--copy-configs off`",
     [PROBLEM_TOPIC_ACLS] = "enable an authorizer at the target, or set `--copy-acls off`",
+    [PROBLEM_CHANGE_WITHHELD] = "undo the difference at the source, or exclude the topic",
     [PROBLEM_GROUP_OFFSETS] = "correct what the message names, or exclude the group",
 };
 
@@ -52,6 +53,8 @@ static const char *const losses[PROBLEM_KINDS] = {
     [PROBLEM_SOURCE_RECORDS_DELETED] = "the deleted records stay missing at the target",
     [PROBLEM_TOMBSTONES_MISSED] = "keys that were deleted at the source can stay at the target",
     [PROBLEM_SOURCE_TOPIC_DELETED] = "the deleted topic's uncopied records stay missing at the target",
+    [PROBLEM_CHANGE_WITHHELD] =
+        "the change is applied at the target, where it can delete records, move keys or lock out clients",
 };
 
 static const char *find_text(const char *const texts[PROBLEM_KINDS], const char *code)
@@ -81,6 +84,7 @@ void problem_print(FILE *to, const json_t *problem)
 {
     time_t since = (time_t)(json_integer_value(json_object_get(problem, "sinceMs")) / 1000);
     const char *loss = problem_find_loss(cli_text(problem, "code"));
+    bool is_change = replicator_problem_find(cli_text(problem, "code")) == PROBLEM_CHANGE_WITHHELD;
     char text[32];
     struct tm tm;
 
@@ -92,7 +96,8 @@ void problem_print(FILE *to, const json_t *problem)
         fprintf(to, ", since %s", text);
     fprintf(to, "\n  %s\n", cli_text(problem, "message"));
     if (json_object_get(problem, "token"))
-        fprintf(to, "  Loss if resolved: %s.\n", loss ? loss : "see the message above");
+        fprintf(to, "  %s if resolved: %s.\n", is_change ? "Risk" : "Loss",
+                loss ? loss : "see the message above");
 }
 
 /* An external cluster chooses the name, and the operator pastes the command into a shell. */

@@ -3,6 +3,7 @@
 
 #include "api/cli/print.h"
 #include "api/cli/replicator/commands.h"
+#include "api/cli/replicator/handover.h"
 #include "api/cli/replicator/lookup.h"
 #include "api/cli/replicator/problems.h"
 
@@ -157,6 +158,7 @@ int cli_replicator_status(struct cli *c)
     print_summary(description, status, is_fresh);
     if (is_fresh)
         print_topics(json_object_get(status, "topics"));
+    blocks_print(stdout, status, cli_text(description, "replicatorName"));
     print_problems(description, is_fresh ? status : NULL);
     return CLI_OK;
 }

@@ -3,6 +3,7 @@
 #include "common/json.h"
 #include "common/tls/store_cipher.h"
 #include "controlplane/fleet/replicators/client.h"
+#include "controlplane/fleet/replicators/handover.h"
 
 enum { CLOCK_TOLERANCE_MS = 60000 };
 
@@ -67,8 +68,7 @@ static json_t *build_settings(const struct replicator *r)
         json_object_set_new(spec, members[i], json_deep_copy(json_object_get(r->flow, members[i])));
     if (r->owner.state != OWNER_CREATING)
         json_object_set_new(spec, "expectsState", json_true());
-    if (json_object_size(r->cutover))
-        json_object_set_new(spec, "cutover", json_deep_copy(r->cutover));
+    handover_add_requests(r, spec);
     return spec;
 }
 

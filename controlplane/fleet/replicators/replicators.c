@@ -7,6 +7,7 @@
 #include "common/map.h"
 #include "controlplane/fleet/replicators/client.h"
 #include "controlplane/fleet/replicators/desired.h"
+#include "controlplane/fleet/replicators/handover.h"
 #include "controlplane/fleet/security/ca.h"
 #include "controlplane/fleet/tasks/history.h"
 
@@ -63,6 +64,7 @@ void replicators_note_cutover(const struct task *t, const json_t *status, int64_
     bool is_result = strcmp(phase, "READY") == 0 || strcmp(phase, "FAILED") == 0;
     json_t *id = json_object_get(cutover, "id"), *current;
 
+    handover_note_status(r, status, events);
     if (!*phase || !json_equal(id, json_object_get(r->cutover, "id")) ||
         (!is_result && r->phase_recorded_ms && now_ms - r->phase_recorded_ms < HISTORY_SETTLE_MS))
         return;

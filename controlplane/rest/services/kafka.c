@@ -197,6 +197,8 @@ static const struct permission permissions[] = {
     ROW("KlammResolveReplicatorProblems", ON(REPLICATOR, PATH(0))),
     ROW("KlammStartReplicatorCutover", ON(REPLICATOR, PATH(0))),
     ROW("KlammEndReplicatorCutover", ON(REPLICATOR, PATH(0))),
+    ROW("KlammUnblockReplicatorTopics", ON(REPLICATOR, PATH(0))),
+    ROW("KlammFinishReplicatorTopics", ON(REPLICATOR, PATH(0))),
     ROW("KlammListSecurityGroups"),
     ROW("KlammListSecurityGroups", ACTION("ec2:DescribeSecurityGroups")),
     ROW("KlammAllowIngress", ON(SECURITY_GROUP, PATH(0))),

@@ -297,6 +297,7 @@ COMMANDS = {  # of every operation that klammd has: how one asks for it
     "KlammListReplicatorEvents": "replicator events", "KlammResolveReplicatorProblems": "replicator resolve",
     "KlammReadReplicatorLogs": "replicator logs",
     "KlammStartReplicatorCutover": "replicator cutover", "KlammEndReplicatorCutover": "replicator cutover",
+    "KlammUnblockReplicatorTopics": "replicator unblock", "KlammFinishReplicatorTopics": "replicator finish",
 }
 
 

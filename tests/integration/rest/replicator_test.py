@@ -346,14 +346,16 @@ def test_only_the_selected_problems_are_resolved():
 
 def test_a_cutover_shows_only_the_result_of_the_latest_check():
     arn = start("moving")
-    for body in ({"quietSeconds": 0}, {"quietSeconds": 3601}, {"quiet": 5}):
+    for body in ({"quietSeconds": 0}, {"quietSeconds": 3601}, {"quiet": 5}, {"topics": ["("]}, {"groups": ["("]},
+                 {"groups": []}, {"accept": ["all"]}, {"groups": ["g"], "blockWrites": True}, {"blockWrites": True}):
         assert call_own("POST", arn, "cutover", body)[0] == 400, body
     first = call_own("POST", arn, "cutover")[1]["id"]
     until(lambda: find_spec("moving").get("cutover") == {"id": first, "quietMs": 10000}, 20, "the check")
     report("moving", {"cutover": {"id": first, "phase": "READY"}})
     assert call_own("GET", arn, "status")[1]["cutover"]["phase"] == "READY"
-    second = call_own("POST", arn, "cutover", {"quietSeconds": 2})[1]["id"]
-    until(lambda: find_spec("moving")["cutover"] == {"id": second, "quietMs": 2000}, 20, "the check")
+    options = {"topics": ["a.*"], "groups": [], "full": True, "accept": ["partitions"]}
+    second = call_own("POST", arn, "cutover", {"quietSeconds": 2, **options})[1]["id"]
+    until(lambda: find_spec("moving")["cutover"] == {"id": second, "quietMs": 2000, **options}, 20, "the check")
     status = call_own("GET", arn, "status")[1]
     assert second > first and status["cutoverId"] == second and "cutover" not in status, status
     assert [call_own("DELETE", arn, "cutover") for _ in range(2)] == [(200, {"id": second}), (200, {})]
