@@ -153,6 +153,7 @@ static void publish_status(struct replicator *r)
         board_wake(r->board);
     r->edition = copier_edition(r->copier);
     status = status_compose(&r->history, r->board, r->config_error);
+    json_object_del(status, "origins");
     e = status_write(r->status_path, status);
     json_decref(status);
     if (e && e != r->status_error)
@@ -182,12 +183,14 @@ static void fire_step(struct loop_timer *timer)
 static void fire_tick(struct loop_timer *timer)
 {
     struct replicator *r = container_of(timer, struct replicator, tick);
-    json_t *topics = board_read(r->board, BOARD_TOPICS);
+    json_t *topics = board_read(r->board, BOARD_TOPICS), *groups = board_read(r->board, BOARD_GROUPS);
 
     if (!r->stop_at_ms && fs_changed(r->config_path, &r->config_seen))
         reload_settings(r);
     copier_set_limits(r->copier, json_object_get(topics, "limits"));
+    copier_set_origins(r->copier, json_object_get(groups, "origins"));
     json_decref(topics);
+    json_decref(groups);
     loop_timer_in(r->loop, timer, TICK_MS);
 }
 

@@ -9,6 +9,7 @@ static struct rebuild begin_rebuild(struct copier *c, struct partition *p)
 {
     return (struct rebuild){ .memory = &c->memory,
                              .codec = c->spec->codec,
+                             .keeps_codec = c->spec->keeps_codec,
                              .message_bytes_max = (size_t)p->topic->message_bytes_max,
                              .producer_id = c->transaction.producer_id,
                              .producer_epoch = c->transaction.producer_epoch,
@@ -29,14 +30,20 @@ static void end_rebuild(struct copier *c, struct partition *p, struct rebuild *r
     c->output_bytes += r->bytes;
 }
 
-/* Consumes inputs until one batch is full. After an error, `*ret_last` is the source batch's last offset. */
-static err_t consume_inputs(struct copier *c, struct partition *p, struct rebuild *r, int64_t *ret_last)
+/* Consumes inputs until one batch is full. After an error, `*ret_batch` is the source batch. */
+static err_t consume_inputs(struct copier *c, struct partition *p, struct rebuild *r,
+                            struct kf_batch *ret_batch)
 {
     while (!list_empty(&p->inputs)) {
         struct input *in = list_item(p->inputs.next, struct input, node);
         struct kf_batch batch;
         err_t e;
 
+        if (in->may_lack_tombstones && !p->working.history.tombstones_missed_end) {
+            p->working.history.tombstones_missed_end = in->next_offset;
+            partition_mark_dirty(c, p);
+            c->failures++;
+        }
         if (!in->batches.n) {
             if (in->is_loss) {
                 p->working.lost_offsets += in->next_offset - r->offset;
@@ -52,7 +59,8 @@ static err_t consume_inputs(struct copier *c, struct partition *p, struct rebuil
             break;
         MUST(kf_batch_parse(in->batches, &batch) == ERR_OK);
         p->built_epoch = batch.leader_epoch;
-        *ret_last = batch.last_offset;
+        *ret_batch = batch;
+        r->verdict = origins_find(c, p, &batch, r->offset);
         e = rebuild_add(r, &batch);
         if (e)
             return e;
@@ -65,7 +73,7 @@ static void build_partition(struct copier *c, struct partition *p)
 {
     OWNED_MEM char *origin = NULL, *loop = NULL;
     struct rebuild r = begin_rebuild(c, p);
-    int64_t last = -1;
+    struct kf_batch batch = { 0 };
     err_t e;
 
     if (c->spec->has_identical_names) {
@@ -75,10 +83,15 @@ static void build_partition(struct copier *c, struct partition *p)
         r.loop = slice_make(loop, strlen(loop));
     }
     r.records_max = partition_is_suspect(p) ? p->suspect_records : 0;
-    e = consume_inputs(c, p, &r, &last);
+    e = consume_inputs(c, p, &r, &batch);
     end_rebuild(c, p, &r);
     if (r.offset != p->built_offset)
         partition_mark_dirty(c, p);
+    if (r.loop_records) {
+        /* They were left out only because this target topic has them. */
+        p->working.target_topic_id = p->topic->ids[TARGET];
+        range_extend(&p->working.history.left_out, p->built_offset, r.offset);
+    }
     p->built_offset = r.offset;
     p->pending_loop_records += r.loop_records;
     if (!p->outputs_n) {
@@ -87,16 +100,18 @@ static void build_partition(struct copier *c, struct partition *p)
         if (p->built_offset > p->hold.offset)
             partition_release(p);
     }
-    if (e == ERR_TOO_LARGE)
+    if (e == ERR_BUSY)
+        origins_ask(c, p, &batch);
+    else if (e == ERR_TOO_LARGE)
         partition_hold(c, p, PROBLEM_RECORD_TOO_LARGE, r.offset + 1, TOO_LARGE_RETRY_MS,
                        "the record at offset %lld needs %zu bytes, but max.message.bytes of the target topic "
                        "is %zu. Raise that limit, or resolve this problem to skip the record.",
                        (long long)r.offset, r.oversize, r.message_bytes_max);
     else if (e == ERR_CORRUPT)
-        partition_hold(c, p, PROBLEM_SOURCE_BATCH_UNREADABLE, last + 1, TOO_LARGE_RETRY_MS,
+        partition_hold(c, p, PROBLEM_SOURCE_BATCH_UNREADABLE, batch.last_offset + 1, TOO_LARGE_RETRY_MS,
                        "the source batch at offset %lld is malformed, or decompresses to more than %d MiB. "
                        "Resolving this problem skips to offset %lld.",
-                       (long long)r.offset, PRODUCED_PLAIN_BYTES_MAX >> 20, (long long)last + 1);
+                       (long long)r.offset, PRODUCED_PLAIN_BYTES_MAX >> 20, (long long)batch.last_offset + 1);
 }
 
 /* A transaction cannot end while one of its partitions is offline, so none is added without a connection. */
@@ -175,18 +190,27 @@ static struct rebuild begin_state(struct copier *c, struct partition *p)
     struct rebuild r = begin_rebuild(c, p);
 
     r.codec = KF_CODEC_NONE;
+    r.keeps_codec = false;
     if (r.message_bytes_max > STATE_BATCH_BYTES)
         r.message_bytes_max = STATE_BATCH_BYTES;
     return r;
 }
 
-/* Moves the value. */
-static void put_state(struct copier *c, struct rebuild *r, const struct state_key *key, struct buf *value)
+/* Moves the value. `position` is NULL unless the value is one. */
+static void put_state(struct copier *c, struct rebuild *r, const struct state_key *key, struct buf *value,
+                      const struct position *position)
 {
     OWNED_BUF encoded = { 0 };
+    OWNED_BUF header = { 0 };
 
     state_key_encode(key, &encoded);
-    rebuild_put(r, c->wall_ms, buf_slice(&encoded), buf_slice(value));
+    if (position)
+        position_encode_header(position, &header);
+    rebuild_put(r, &(struct kf_record){ .timestamp = c->wall_ms,
+                                        .key = buf_slice(&encoded),
+                                        .value = buf_slice(value),
+                                        .headers = cursor_over(buf_slice(&header)),
+                                        .headers_n = position != NULL });
     buf_done(value);
 }
 
@@ -199,7 +223,7 @@ static void put_document(struct copier *c, struct rebuild *r, enum state_kind ki
     INVARIANT(text);
     buf_put_text(&value, text);
     json_decref(document);
-    put_state(c, r, &(struct state_key){ .kind = kind }, &value);
+    put_state(c, r, &(struct state_key){ .kind = kind }, &value, NULL);
 }
 
 static void build_chunks(struct copier *c)
@@ -214,7 +238,7 @@ static void build_chunks(struct copier *c)
         struct buf value = { 0 };
 
         chunk_encode(&full[i].chunk, &value);
-        put_state(c, &r, &key, &value);
+        put_state(c, &r, &key, &value, NULL);
     }
     end_rebuild(c, p, &r);
     buf_done(&c->transaction.chunks);
@@ -239,7 +263,7 @@ void build_state(struct copier *c)
 
         INVARIANT(p->working.open.source_to == p->built_offset);
         position_encode(&p->working, &value);
-        put_state(c, &r, &key, &value);
+        put_state(c, &r, &key, &value, &p->working);
     }
     if (t->baseline)
         put_document(c, &r, STATE_BASELINE, json_incref(t->baseline));

@@ -31,12 +31,14 @@ void copier_set_settings(struct copier *c, struct settings *settings);
 /* Takes `limits` of BOARD_TOPICS (replicator/shared/board.h), which is counted and may be NULL. */
 void copier_set_limits(struct copier *c, json_t *limits);
 
+/* Takes `origins` of BOARD_GROUPS, which may be NULL. */
+void copier_set_origins(struct copier *c, const json_t *answers);
 /* Does all that is possible now. Returns the monotonic time at which to call it again at the latest. */
 int64_t copier_step(struct copier *c, int64_t now_ms, int64_t wall_ms);
 
 /* Returns a new BOARD_COPY document. */
 json_t *copier_report(const struct copier *c);
-/* Changes when the report's `verified`, `state` or set of partitions does. */
+/* Changes when the report's `verified`, `state` or set of partitions does, or it has a new question. */
 uint64_t copier_edition(const struct copier *c);
 
 /* Commits the open transaction and begins no other. */

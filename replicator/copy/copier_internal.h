@@ -93,6 +93,7 @@ struct input {
     int64_t next_offset;
     int32_t leader_epoch;
     bool is_loss; /* the source has deleted the offsets before `next_offset` */
+    bool may_lack_tombstones;
 };
 
 /* Why a partition does not advance beyond `offset`. */
@@ -104,7 +105,17 @@ struct hold {
     int64_t retry_at_ms;   /* INT64_MAX: never */
 };
 
-enum query { QUERY_NONE, QUERY_EPOCH, QUERY_EARLIEST, QUERY_LATEST };
+enum query { QUERY_NONE, QUERY_EPOCH, QUERY_EARLIEST, QUERY_LATEST, QUERY_WATERMARK };
+
+struct origin_question {
+    int64_t producer, offset;
+    int64_t asked_ms; /* 0: there is no question */
+};
+
+struct origin_answer {
+    int64_t producer, from, until, expires_ms;
+    enum record_origin origin;
+};
 
 struct partition {
     struct topic *topic;
@@ -125,7 +136,13 @@ struct partition {
     int32_t fetch_epoch, built_epoch;
     int32_t checked_epoch; /* the leader epoch in which the source is known not to be truncated */
     int32_t asked_epoch;   /* the leader epoch in the query in flight */
-    int64_t end_offset, end_known_ms; /* the last stable offset */
+    int64_t end_offset;    /* the last stable offset */
+    int64_t high_watermark, end_known_ms;
+    int64_t unstable_since_ms;         /* `end_offset` has stayed below the high watermark; 0: no */
+    int64_t goal_offset, goal_wall_ms; /* an end offset and its time, for `caught_up_ms` */
+    bool is_starved;                   /* the last response had no room for its next batch */
+    struct origin_question question;
+    struct buf answers; /* struct origin_answer */
     struct list inputs, ready_node;
 
     struct list outputs, writing_node;
@@ -159,6 +176,7 @@ struct topic {
     struct partition **partitions;
     int32_t partitions_n, selected_n;
     int64_t message_bytes_max, in_sync_min; /* 0: not known yet */
+    int64_t tombstone_ms;                   /* the source's delete.retention.ms; -1: unknown */
     int64_t records, bytes;
     struct latency latency;
 };
@@ -340,6 +358,17 @@ void fetch_fail_partition(struct copier *c, struct partition *p, int16_t error, 
 /* Ends a source request: fails the partitions that its response did not include. */
 void fetch_fail_remaining(struct request *r, const char *failure);
 void offsets_step(struct copier *c, struct broker *broker);
+
+/* origins.c */
+
+/* `offset` is the first in the batch that remains to be copied. */
+enum record_origin origins_find(const struct copier *c, const struct partition *p,
+                                const struct kf_batch *batch, int64_t offset);
+/* Asks about the record at the built offset, which is in `batch`. The partition waits for the answer. */
+void origins_ask(struct copier *c, struct partition *p, const struct kf_batch *batch);
+void origins_forget(struct partition *p);
+/* The caller owns the result. */
+json_t *origins_list_questions(const struct copier *c);
 
 /* build.c */
 /* Builds batches from the inputs. Only in PHASE_COPY. */

@@ -78,10 +78,18 @@ static struct fetched *keep_records(struct request *r, struct slice *records)
     return f;
 }
 
+/* A tombstone stays for delete.retention.ms, so only a reader that has been behind for longer can miss it. */
+static bool has_outlived_tombstones(const struct copier *c, const struct partition *p)
+{
+    return p->topic->tombstone_ms >= 0 && p->fetch_offset > p->working.first_offset &&
+           c->wall_ms - p->working.history.caught_up_ms > p->topic->tombstone_ms;
+}
+
 static void queue_batches(struct request *r, struct partition *p,
                           struct kf_fetch_response_partition_data data)
 {
     struct fetched *fetched = keep_records(r, &data.records);
+    bool is_late = has_outlived_tombstones(r->copier, p);
     int64_t next_offset = p->fetch_offset;
     struct copier *c = r->copier;
     struct committed_walk walk;
@@ -105,6 +113,8 @@ static void queue_batches(struct request *r, struct partition *p,
             fetched->references++;
         }
         in->batches.n += has_data ? batch.bytes.n : 0;
+        in->may_lack_tombstones |= is_late && (batch.base_offset > next_offset ||
+                                               batch.count <= batch.last_offset - batch.base_offset);
         in->next_offset = next_offset = batch.last_offset + 1;
         in->leader_epoch = batch.leader_epoch;
     }
@@ -119,9 +129,34 @@ static void queue_batches(struct request *r, struct partition *p,
     fetched_release(c, fetched);
 }
 
+static void record_end(struct copier *c, struct partition *p,
+                       const struct kf_fetch_response_partition_data *data)
+{
+    bool is_reached = p->committed.open.source_to >= p->goal_offset;
+
+    if (data->last_stable_offset >= data->high_watermark)
+        p->unstable_since_ms = 0;
+    else if (!p->unstable_since_ms || data->last_stable_offset != p->end_offset)
+        p->unstable_since_ms = c->now_ms;
+    p->end_offset = data->last_stable_offset;
+    p->high_watermark = max_i64(data->high_watermark, p->end_offset);
+    p->end_known_ms = c->now_ms;
+
+    /* Before the first record, the target has no key that a tombstone would have to delete. */
+    if (p->fetch_offset == p->working.first_offset)
+        p->working.history.caught_up_ms = c->wall_ms;
+    else if (is_reached && p->goal_wall_ms)
+        p->working.history.caught_up_ms = p->committed.history.caught_up_ms = p->goal_wall_ms;
+    if (is_reached) {
+        p->goal_offset = p->end_offset;
+        p->goal_wall_ms = c->wall_ms;
+    }
+}
+
 static void receive_partition(struct request *r, struct partition *p,
                               const struct kf_fetch_response_partition_data *data)
 {
+    int64_t asked_offset = p->fetch_offset;
     struct copier *c = r->copier;
 
     p->reading = NULL;
@@ -137,27 +172,29 @@ static void receive_partition(struct request *r, struct partition *p,
     trouble_clear(&p->troubles[SOURCE]);
     if (p->hold.problem == PROBLEM_SOURCE_AUTHORIZATION)
         partition_release(p);
-    p->end_offset = data->last_stable_offset;
-    p->end_known_ms = c->now_ms;
+    record_end(c, p, data);
     c->bytes_in += (int64_t)data->records.n;
     if (data->records.n && partition_can_copy(c, p))
         queue_batches(r, p, *data);
+    p->is_starved = p->fetch_offset == asked_offset && asked_offset < p->end_offset;
 }
 
 static void schedule_next_fetch(struct request *r, const struct partition *last_served)
 {
     struct copier *c = r->copier;
     struct fetcher *f = r->fetcher;
+    const struct partition *starved = NULL;
 
-    if (r->bytes >= WINDOW_BYTES_MIN / 2 && last_served) {
+    if (r->bytes >= WINDOW_BYTES_MIN / 2 && last_served)
         f->busy_until_ms = c->now_ms + BUSY_MS;
-        /* The broker fills a response in the order of the request. */
-        for (size_t i = 0; i < c->selected_n; i++)
-            if (c->selected[i] == last_served)
-                f->fetch_from = i + 1;
-    } else if (f->fetch_at_ms <= c->now_ms) {
+    else if (f->fetch_at_ms <= c->now_ms)
         f->fetch_at_ms = c->now_ms + PACE_MS + (int64_t)r->partitions_n / PARTITIONS_PER_MS;
-    }
+    /* A broker fills a response in the order of the request, and exceeds the limit only for the first data. */
+    for (size_t i = 1; i < r->partitions_n && !starved; i++)
+        starved = r->partitions[i]->is_starved ? r->partitions[i] : NULL;
+    for (size_t i = 0; i < c->selected_n && last_served; i++)
+        if (c->selected[i] == (starved ? starved : last_served))
+            f->fetch_from = starved ? i : i + 1;
 }
 
 static void receive_fetch(struct request *r, const void *msg, const char *failure)

@@ -18,7 +18,7 @@ static enum query choose_query(const struct copier *c, const struct partition *p
             return p->query;
     }
     /* The lag must be known while the partition is not being fetched. */
-    return !p->end_known_ms || c->now_ms - p->end_known_ms >= END_REFRESH_MS ? QUERY_LATEST : QUERY_NONE;
+    return !p->end_known_ms || c->now_ms - p->end_known_ms >= END_REFRESH_MS ? QUERY_WATERMARK : QUERY_NONE;
 }
 
 /* The source's log now ends, or differs, at `offset`. */
@@ -40,13 +40,13 @@ static void receive_offset(struct copier *c, struct partition *p, enum query que
     enum query needed = p->query;
 
     p->reading = NULL;
-    if (query == QUERY_LATEST) {
-        p->end_offset = offset;
+    if (query == QUERY_WATERMARK) {
+        p->high_watermark = offset;
         p->end_known_ms = c->now_ms;
     }
     if (!partition_can_copy(c, p))
         trouble_clear(&p->troubles[SOURCE]);
-    if (!p->has_working && p->start_offset < 0 && !p->topic->is_new) {
+    if (!p->has_working && p->start_offset < 0 && !p->topic->is_new && query != QUERY_WATERMARK) {
         p->start_offset = offset;
         c->sweep_ms = 0;
     }
@@ -133,7 +133,7 @@ static void send_offsets(struct request *r, struct arena *a)
         arena_array(a, r->partitions_n, sizeof(*entries));
 
     m->replica_id = -1;
-    m->isolation_level = READ_COMMITTED;
+    m->isolation_level = r->query == QUERY_WATERMARK ? 0 : READ_COMMITTED;
     m->topics = arena_array(a, r->partitions_n, sizeof(*m->topics));
     for (size_t i = 0; i < r->partitions_n; i++) {
         const struct partition *p = r->partitions[i];

@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "common/json.h"
 #include "replicator/copy/copier_internal.h"
 
 struct topic *topic_get(struct copier *c, struct str source_name)
@@ -26,11 +27,13 @@ void topic_read_limits(const struct copier *c, struct topic *t)
 {
     const json_t *limits = json_object_get(c->limits, t->names[TARGET]);
     int64_t max = json_integer_value(json_object_get(limits, "maxMessageBytes"));
+    const json_t *log = json_object_get(limits, json_object_get(limits, "source") ? "source" : "target");
 
     for (int32_t i = 0; i < t->partitions_n && max > t->message_bytes_max; i++)
         if (t->partitions[i]->hold.problem == PROBLEM_RECORD_TOO_LARGE)
             t->partitions[i]->hold.retry_at_ms = 0;
     t->message_bytes_max = max;
+    t->tombstone_ms = json_get_int_or(log, "tombstoneMs", -1);
     t->in_sync_min = json_integer_value(json_object_get(limits, "minInSyncReplicas"));
 }
 
@@ -43,6 +46,7 @@ void topic_done(struct copier *c, struct topic *t)
         partition_release(p);
         trouble_clear(&p->troubles[SOURCE]);
         trouble_clear(&p->troubles[TARGET]);
+        origins_forget(p);
         mem_free(p);
     }
     mem_free((void *)t->partitions);
@@ -199,7 +203,7 @@ bool partition_can_copy(const struct copier *c, const struct partition *p)
     return p->has_working && p->index < t->selected_n && p->hold.retry_at_ms <= c->now_ms &&
            t->is_listed[TARGET] && t->message_bytes_max && p->leaders[TARGET].broker &&
            p->leaders[TARGET].in_sync_n >= t->in_sync_min && !partition_is_recreated(p, SOURCE) &&
-           !partition_is_recreated(p, TARGET);
+           !partition_is_recreated(p, TARGET) && !p->question.asked_ms;
 }
 
 bool partition_is_suspect(const struct partition *p)

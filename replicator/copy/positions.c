@@ -1,6 +1,9 @@
 /* Changes of a position that no record causes: its start, and the resolutions of its problems. */
 #include "replicator/copy/copier_internal.h"
 
+/* Kafka's default transaction.timeout.ms. */
+enum { OPEN_TRANSACTION_MS = 60000 };
+
 /* A token depends only on stored state, so it stays valid across restarts. */
 static char *make_token(const struct partition *p, enum replicator_problem problem, int64_t offset)
 {
@@ -52,7 +55,18 @@ static void start_position(struct copier *c, struct partition *p, int64_t offset
 static void start_lineage(struct copier *c, struct partition *p, int64_t offset, bool is_target_new)
 {
     struct position *w = &p->working;
+    struct position_history *h = &w->history;
 
+    if (!p->topic->is_listed[SOURCE] || partition_is_recreated(p, SOURCE)) {
+        h->earlier_topic_id = w->source_topic_id;
+        h->earlier_end = w->open.target_end;
+    }
+    h->left_out = (struct offset_range){ 0 };
+    h->skipped_offsets = 0;
+    if (is_target_new)
+        *h = (struct position_history){ 0 };
+    p->goal_offset = p->goal_wall_ms = 0;
+    origins_forget(p);
     w->lineage++;
     w->first_offset = offset;
     w->leader_epoch = -1;
@@ -73,9 +87,19 @@ static void resolve_hold(struct copier *c, struct partition *p)
         start_lineage(c, p, h->resume_offset, h->problem == PROBLEM_TARGET_TOPIC_RECREATED);
         return;
     }
+    range_extend(&p->working.history.left_out, h->offset, h->resume_offset);
+    p->working.history.skipped_offsets += h->resume_offset - h->offset;
     p->working.open.source_to = h->resume_offset;
     p->working.leader_epoch = -1; /* the skipped offsets can have a later one */
     move_position(c, p);
+}
+
+/* NULL if there is no such problem. */
+static char *make_tombstone_token(const struct partition *p)
+{
+    int64_t end = p->has_working ? p->working.history.tombstones_missed_end : 0;
+
+    return end ? make_token(p, PROBLEM_TOMBSTONES_MISSED, end) : NULL;
 }
 
 static void apply_resolutions(struct copier *c, struct partition *p)
@@ -86,6 +110,11 @@ static void apply_resolutions(struct copier *c, struct partition *p)
     if (p->working.lost_offsets &&
         is_resolved(c, make_token(p, PROBLEM_SOURCE_RECORDS_DELETED, p->working.lost_until))) {
         p->working.lost_offsets = 0;
+        partition_mark_dirty(c, p);
+    }
+    if (is_resolved(c, make_tombstone_token(p))) {
+        p->working.history.tombstones_missed_end = 0;
+        p->working.history.caught_up_ms = c->wall_ms;
         partition_mark_dirty(c, p);
     }
     if (partition_is_recreated(p, SOURCE)) {
@@ -135,6 +164,9 @@ static void sweep_partition(struct copier *c, struct partition *p)
         return;
     if (uuid_is_zero(&p->working.source_topic_id) && !uuid_is_zero(&p->topic->ids[SOURCE])) {
         p->working.source_topic_id = p->topic->ids[SOURCE];
+        /* The topic was only hidden by its permissions. */
+        if (uuid_eq(&p->working.history.earlier_topic_id, &p->topic->ids[SOURCE]))
+            p->working.history.earlier_end = 0;
         partition_mark_dirty(c, p);
     }
     if (!p->outputs_n && json_array_size(c->spec->resolutions))
@@ -188,6 +220,23 @@ static void describe_trouble(const struct copier *c, const struct partition *p, 
                 NULL, message);
 }
 
+static void describe_waits(const struct copier *c, const struct partition *p, json_t *problems)
+{
+    if (p->question.asked_ms && c->now_ms - p->question.asked_ms >= PATIENCE_MS)
+        add_problem(problems, p, PROBLEM_SOURCE_PARTITION_UNAVAILABLE, NULL,
+                    "copying waits for the source's topics " REPLICATOR_STATE_TOPIC_PREFIX
+                    "*, which show whether the next record came from the target.");
+    if (p->unstable_since_ms && p->end_known_ms - p->unstable_since_ms >= OPEN_TRANSACTION_MS &&
+        partition_can_copy(c, p)) {
+        OWNED_MEM char *message =
+            mem_printf("a transaction at the source has been open at offset %lld for over a minute. No later "
+                       "record is copied until it ends.",
+                       (long long)p->end_offset);
+
+        add_problem(problems, p, PROBLEM_SOURCE_TRANSACTION_OPEN, NULL, message);
+    }
+}
+
 void positions_describe(const struct copier *c, const struct partition *p, json_t *problems)
 {
     const struct hold *h = &p->hold;
@@ -201,6 +250,11 @@ void positions_describe(const struct copier *c, const struct partition *p, json_
         add_problem(problems, p, PROBLEM_SOURCE_RECORDS_DELETED,
                     make_token(p, PROBLEM_SOURCE_RECORDS_DELETED, p->working.lost_until), message);
     }
+    if (p->has_working && p->working.history.tombstones_missed_end)
+        add_problem(problems, p, PROBLEM_TOMBSTONES_MISSED, make_tombstone_token(p),
+                    "copying was behind for longer than delete.retention.ms, and the source compacted unread "
+                    "records meanwhile, so the target may keep deleted keys. Copying continues. A full "
+                    "cutover check finds such keys.");
     if (partition_is_recreated(p, SOURCE)) {
         add_problem(problems, p, PROBLEM_SOURCE_TOPIC_RECREATED,
                     make_token(p, PROBLEM_SOURCE_TOPIC_RECREATED, 0),
@@ -215,6 +269,7 @@ void positions_describe(const struct copier *c, const struct partition *p, json_
         add_problem(problems, p, h->problem,
                     h->resume_offset >= 0 ? make_token(p, h->problem, h->resume_offset) : NULL, h->message);
     } else {
+        describe_waits(c, p, problems);
         describe_trouble(c, p, SOURCE, problems);
         if (!p->topic->is_denied)
             describe_trouble(c, p, TARGET, problems);

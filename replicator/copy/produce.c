@@ -23,6 +23,10 @@ static void record_runs(struct copier *c, struct partition *p, const struct rebu
 {
     struct chunk *open = &p->working.open;
 
+    if (!open->target_end)
+        p->working.history.first_copy = base;
+    if (p->pending_records && base == open->target_end + 1)
+        range_extend(&p->working.history.intruded, base - 1, base);
     for (size_t i = 0; i < batch->runs_n; i++) {
         struct run run = { batch->runs[i].source, base + batch->runs[i].target, batch->runs[i].length };
 

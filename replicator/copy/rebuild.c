@@ -38,6 +38,8 @@ static size_t compute_safe_size(const struct rebuild *r)
 
 static void open_batch(struct rebuild *r)
 {
+    if (r->keeps_codec)
+        r->codec = r->source_codec;
     buf_clear(&r->memory->batch);
     buf_clear(&r->memory->runs);
     (void)buf_reserve(&r->memory->batch, REBUILD_BATCH_BYTES + RECORD_FRAME_BYTES_MAX);
@@ -167,20 +169,41 @@ static void make_room(struct rebuild *r, const struct kf_record *record)
         open_batch(r);
 }
 
-static bool came_from_target(const struct rebuild *r, struct cursor headers)
+/* Whether `origin` names the same topic as `loop`, but on a third cluster. */
+static bool names_third_cluster(const struct rebuild *r, struct slice origin)
+{
+    const uint8_t *colon = memrchr(r->loop.p, ':', r->loop.n);
+    size_t n = colon ? (size_t)(r->loop.p + r->loop.n - colon) : 0;
+
+    return n && origin.n >= n && memcmp(origin.p + origin.n - n, colon, n) == 0 &&
+           !slice_eq(origin, r->loop) && !slice_eq(origin, r->origin);
+}
+
+/* In a ring of three or more clusters, no runs connect a record to its original, so the header decides. */
+static enum record_origin judge_origin(const struct rebuild *r, struct cursor headers)
 {
     struct kf_record_header header;
+    struct slice last = { 0 };
+    bool names_target = false;
 
     while (r->loop.p && kf_record_header_next(&headers, &header))
-        if (str_is(header.key, REPLICATOR_ORIGIN_HEADER) && slice_eq(header.value, r->loop))
-            return true;
-    return false;
+        if (str_is(header.key, REPLICATOR_ORIGIN_HEADER)) {
+            names_target |= slice_eq(header.value, r->loop);
+            last = header.value;
+        }
+    if (!names_target)
+        return RECORD_NEW;
+    return names_third_cluster(r, last) ? RECORD_LOOPS : r->verdict;
 }
 
 static err_t add_record(struct rebuild *r, const struct kf_record *record)
 {
+    enum record_origin origin = judge_origin(r, record->headers);
+
     r->offset = record->offset;
-    if (came_from_target(r, record->headers)) {
+    if (origin == RECORD_UNKNOWN)
+        return ERR_BUSY;
+    if (origin == RECORD_LOOPS) {
         r->loop_records++;
         r->offset++;
         return ERR_OK;
@@ -208,6 +231,10 @@ err_t rebuild_add(struct rebuild *r, const struct kf_batch *source)
 
     if (kf_records_open(source, &r->memory->plain, STORED_PLAIN_BYTES_MAX, &records))
         return ERR_CORRUPT;
+    /* Producers leave some batches uncompressed. These may join a compressed batch, but not the reverse. */
+    r->source_codec = kf_batch_codec(source);
+    if (r->keeps_codec && r->codec == KF_CODEC_NONE && r->source_codec != KF_CODEC_NONE)
+        MUST(close_batch(r));
     r->last_added = cursor_left(&records.c) + (size_t)source->count * (r->origin.n ? r->origin.n + 10 : 2);
     while (!(e = kf_records_next(&records, &record))) {
         if (record.offset <= previous || record.offset > source->last_offset)
@@ -224,12 +251,10 @@ err_t rebuild_add(struct rebuild *r, const struct kf_batch *source)
     return ERR_OK;
 }
 
-void rebuild_put(struct rebuild *r, int64_t timestamp, struct slice key, struct slice value)
+void rebuild_put(struct rebuild *r, const struct kf_record *record)
 {
-    struct kf_record record = { .timestamp = timestamp, .key = key, .value = value };
-
-    make_room(r, &record);
-    write_record(r, &record, slice_make(NULL, 0));
+    make_room(r, record);
+    write_record(r, record, slice_make(NULL, 0));
 }
 
 bool rebuild_is_full(const struct rebuild *r)

@@ -53,12 +53,12 @@ static bool apply_owner(struct copier *c, const json_t *owner)
     return true;
 }
 
-static bool apply_position(struct copier *c, const struct state_key *key, struct slice value)
+static bool apply_position(struct copier *c, const struct state_key *key, const struct kf_record *record)
 {
     struct position position;
     struct partition *p;
 
-    if (position_decode(value, &position) || key->partition >= REPLICATOR_PARTITIONS_MAX)
+    if (position_decode_record(record, &position) || key->partition >= REPLICATOR_PARTITIONS_MAX)
         return false;
     p = topic_get_partition(topic_get(c, key->topic), key->partition);
     p->committed = position;
@@ -75,7 +75,7 @@ static void apply_record(struct copier *c, const struct kf_record *record)
     bool is_valid = false;
 
     if (!e && key.kind == STATE_POSITION) {
-        is_valid = apply_position(c, &key, record->value);
+        is_valid = apply_position(c, &key, record);
     } else if (!e && key.kind != STATE_CHUNK && record->value.p) {
         document = json_loadb((const char *)record->value.p, record->value.n, 0, NULL);
         is_valid = key.kind == STATE_OWNER ? apply_owner(c, document)

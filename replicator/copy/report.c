@@ -41,7 +41,7 @@ static int64_t measure_lag(const struct copier *c, const struct topic *t)
             position = 0;
         if (position < 0 || !p->end_known_ms || c->now_ms - p->end_known_ms > PATIENCE_MS)
             return -1;
-        lag += p->end_offset > position ? p->end_offset - position : 0;
+        lag += max_i64(p->high_watermark - position, 0);
     }
     return lag;
 }
@@ -153,6 +153,7 @@ json_t *copier_report(const struct copier *c)
         json_object_set_new(report, side_names[side], report_cluster(c, side, problems));
     report_transactions(c, problems);
     json_object_set_new(report, "topics", report_topics(c, problems, totals));
+    json_object_set_new(report, "origins", origins_list_questions(c));
     if (is_fenced)
         json_array_clear(problems);
     return report;

@@ -4,6 +4,7 @@
 
 #include "api/kafka/api_keys.h"
 #include "api/kafka/errors.h"
+#include "api/kafka/msg/describe_groups.h"
 #include "api/kafka/msg/list_groups.h"
 #include "api/kafka/msg/offset_commit.h"
 #include "api/kafka/msg/offset_fetch.h"
@@ -41,6 +42,31 @@ static struct listed_group convert_group(const struct kf_list_groups_response_li
     return listed;
 }
 
+/* Before Apache Kafka 2.6, only DescribeGroups has the states. A group that it leaves out may have members. */
+static err_t add_states(struct kf_cluster *s, int32_t node, const struct kf_list_groups_response *listed,
+                        struct arena *a, struct why *reterr)
+{
+    struct kf_describe_groups_request request = { 0 };
+    const struct kf_describe_groups_response *r;
+    struct map states = { 0 };
+    err_t e;
+
+    KF_ALLOC_ARRAY(a, request.groups, listed->groups_n);
+    for (int32_t i = 0; i < listed->groups_n; i++)
+        request.groups[i] = listed->groups[i].group_id;
+    e = kf_cluster_call(s, node, KF_API_DESCRIBE_GROUPS, -1, &request, a, (const void **)&r, reterr);
+    for (int32_t i = 0; !e && i < r->groups_n; i++)
+        if (!r->groups[i].error_code)
+            map_set(&states, r->groups[i].group_id.p, r->groups[i].group_id.n, &r->groups[i].group_state);
+    for (int32_t i = 0; i < listed->groups_n; i++) {
+        const struct str *state = map_get_str(&states, listed->groups[i].group_id);
+
+        listed->groups[i].group_state = state ? *state : str_of("Unknown");
+    }
+    map_done(&states);
+    return e;
+}
+
 static void list_at_broker(struct kf_cluster *s, int32_t node, struct arena *a, struct buf *out,
                            struct group_list *l)
 {
@@ -49,6 +75,8 @@ static void list_at_broker(struct kf_cluster *s, int32_t node, struct arena *a, 
     err_t e = kf_cluster_call(s, node, KF_API_LIST_GROUPS, -1, MESSAGE_NEW(a, kf_list_groups_request), a,
                               (const void **)&r, &reason);
 
+    if (!e && r->groups_n > 0 && !r->groups[0].group_state.n)
+        e = add_states(s, node, r, a, &reason);
     for (int32_t i = 0; !e && i < r->groups_n; i++) {
         struct listed_group listed = convert_group(&r->groups[i], node);
 
@@ -167,6 +195,7 @@ static void fetch_at_broker(struct kf_cluster *s, struct group_offsets **groups,
     const char *text;
     err_t e = version < 0 ? ERR_UNREACHABLE : ERR_OK;
 
+    requires_stable &= version >= FIRST_VERSION_WITH_STABLE_OFFSETS;
     if (version >= FIRST_VERSION_WITH_GROUPS)
         e = fetch_many_groups(s, groups, n, requires_stable, a, &reason);
     for (size_t i = 0; !e && version < FIRST_VERSION_WITH_GROUPS && i < n; i++)

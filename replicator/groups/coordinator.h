@@ -4,6 +4,8 @@
 
 #include "api/kafka/cluster.h"
 
+enum { FIRST_VERSION_WITH_STABLE_OFFSETS = 7 }; /* of OffsetFetch, since Apache Kafka 2.5 */
+
 enum group_kind {
     GROUP_CONSUMER, /* classic, KIP-848 or Kafka Streams */
     GROUP_SIMPLE,   /* its consumers assign their own partitions, and are not members */

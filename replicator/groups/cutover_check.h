@@ -11,6 +11,9 @@ struct cutover_check {
     struct map ends, commits; /* hashes by topic and by group, from the last complete observation */
     bool has_ends, has_commits;
     int64_t partitions, groups;
+    json_t *topics; /* whose producers switch, as the keys of an object */
+    struct auditor auditor;
+    bool is_due, is_in_pass; /* a verification is needed, and has begun */
     struct verification verification;
     struct why interruption; /* of the last verification */
 };
@@ -21,11 +24,11 @@ void cutover_check_follow(struct cutover_check *c, const struct replicator_spec 
 
 /* Reports a round that could not start. */
 void cutover_check_report_outage(struct cutover_check *c, const char *reason);
-/* `r` is a final round, and `t` is its topology. Returns true if cutover_check_verify is due. */
-bool cutover_check_observe(struct cutover_check *c, const struct round *r, struct topology *t);
-/* Returns true if it reached a verdict. */
-bool cutover_check_verify(struct cutover_check *c, const struct round *r, struct topology *t);
-
+/* `r` is a final round, and `t` is its topology. */
+void cutover_check_observe(struct cutover_check *c, struct round *r, struct topology *t);
+/* Continues the verification, or works ahead while the check waits. Returns true if the next round is due at
+ * once. */
+bool cutover_check_verify(struct cutover_check *c, struct round *r, struct topology *t);
 /* Returns the status's `cutover`, or NULL if there is no check. */
 json_t *cutover_check_describe(const struct cutover_check *c, const struct replicator_spec *spec);
 

@@ -7,7 +7,7 @@
 
 #include "common/search.h"
 
-enum { FETCH_BYTES = 512 << 10, WINDOW_BYTES_MAX = 4 << 20 };
+enum { FETCH_BYTES = 256 << 10, DOUBLINGS_MAX = 4, WINDOW_BYTES_MAX = 4 << 20 };
 
 void digest_reader_done(struct digest_reader *r)
 {
@@ -28,11 +28,13 @@ static bool names_peer(const struct digest_reader *r, struct slice origin)
            str_eq(str_make((const char *)origin.p + n + 1, origin.n - n - 1), r->address.topic);
 }
 
-static void add_record(struct digest_reader *r, struct kf_record *record)
+static void add_record(struct digest_reader *r, const struct kf_batch *batch, struct kf_record *record)
 {
     struct digest d = { .offset = record->offset,
                         .end = record->offset + 1,
                         .is_record = true,
+                        .is_tombstone = !record->value.p,
+                        .is_append_time = batch->attributes & KF_ATTR_LOG_APPEND_TIME,
                         .timestamp = record->timestamp,
                         .key = hash_field(0, record->key.p, record->key.n),
                         .value = hash_field(0, record->value.p, record->value.n) };
@@ -59,7 +61,7 @@ static err_t add_batch(struct digest_reader *r, const struct kf_batch *batch, bo
     while (!e && !(e = kf_records_next(&records, &record))) {
         if (record.offset < r->window_to)
             continue;
-        add_record(r, &record);
+        add_record(r, batch, &record);
         r->window_to = record.offset + 1;
         if (r->window.n >= WINDOW_BYTES_MAX)
             return ERR_AGAIN;
@@ -87,7 +89,11 @@ static err_t fill_window(struct digest_reader *r, int64_t offset, struct why *re
     if (r->fetches_left && --*r->fetches_left < 0)
         return why(reterr, ERR_BUSY, "%.*s-%d has been checked up to offset %lld", STR_ARG(r->address.topic),
                    r->address.partition, (long long)offset);
-    e = partition_fetch(&r->address, offset, FETCH_BYTES, 0, &a, &data, reterr);
+    if (!r->window_to || offset != r->window_to || r->window.n >= WINDOW_BYTES_MAX)
+        r->fetches = 0;
+    else if (r->fetches < DOUBLINGS_MAX)
+        r->fetches++;
+    e = partition_fetch(&r->address, offset, FETCH_BYTES << r->fetches, 0, &a, &data, reterr);
     if (e)
         return e;
     buf_clear(&r->window);
@@ -100,7 +106,7 @@ static err_t fill_window(struct digest_reader *r, int64_t offset, struct why *re
         return ERR_OK;
     return why(reterr, e, "cannot read %.*s-%d at offset %lld: %s", STR_ARG(r->address.topic),
                r->address.partition, (long long)r->window_to,
-               e == ERR_AGAIN ? "the offset is not readable yet" : err_text(e));
+               e == ERR_AGAIN ? "the offset is not readable yet, as in an open transaction" : err_text(e));
 }
 
 static const struct digest *search_window(const struct digest_reader *r, int64_t offset)

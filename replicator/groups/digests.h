@@ -8,6 +8,7 @@ struct digest {
     int64_t offset, end; /* the offsets that it covers */
     bool is_record;      /* or else a transaction marker or an aborted batch */
     bool is_from_peer;   /* its origin header names the same topic on the other cluster */
+    bool is_tombstone, is_append_time;
     int64_t timestamp;
     uint64_t key, value, headers; /* hashes; origin headers are left out */
 };
@@ -19,6 +20,7 @@ struct digest_reader {
     int *fetches_left; /* NULL: no limit */
     struct buf window; /* the digests of the last fetch */
     int64_t window_from, window_to;
+    int fetches; /* consecutive ones, which grow */
 };
 
 void digest_reader_done(struct digest_reader *r);

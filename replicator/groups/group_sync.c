@@ -2,11 +2,13 @@
 
 #include "api/replicator/status.h"
 #include "common/clock.h"
+#include "replicator/groups/answers.h"
 #include "replicator/groups/cutover_check.h"
 
 enum {
     ROUND_MS = 2000,
     CUTOVER_ROUND_MS = 500,
+    QUESTION_ROUND_MS = 200,
     PRUNE_MS = 10000,
     PRUNE_BYTES_MAX = 4 << 20,
     DELAY_PROBLEM_MS = 30000, /* elections and restarts end sooner */
@@ -19,6 +21,7 @@ struct group_sync {
     struct kf_cluster *sessions[REPLICATOR_SIDES];
     struct resolver resolver;
     struct cutover_check cutover;
+    struct answers answers;
     json_t *problems; /* of the last round that visited all groups */
     struct why delay;
     int64_t delayed_ms, pruned_ms; /* monotonic; 0: never */
@@ -38,10 +41,11 @@ static void post_status(const struct group_sync *s)
         replicator_problem_add(problems, PROBLEM_GROUP_OFFSETS, "Offset synchronization is delayed: %s.",
                                s->delay.text);
     board_post(s->board, BOARD_GROUPS,
-               json_pack("{s:o, s:{s:I, s:I, s:o}, s:o*}", "problems", problems, "groups", "count",
-                         (json_int_t)s->count, "syncFailures", (json_int_t)s->failures, "syncedAtMs",
+               json_pack("{s:o, s:{s:I, s:I, s:o}, s:o*, s:O*, s:O*}", "problems", problems, "groups",
+                         "count", (json_int_t)s->count, "syncFailures", (json_int_t)s->failures, "syncedAtMs",
                          s->synced_ms ? json_integer(s->synced_ms) : json_null(), "cutover",
-                         cutover_check_describe(&s->cutover, &s->settings->spec)));
+                         cutover_check_describe(&s->cutover, &s->settings->spec), "origins",
+                         s->answers.origins, "ownRecords", s->answers.own_records));
 }
 
 static void record_round(struct group_sync *s, const struct round *r)
@@ -83,13 +87,19 @@ static void prune_chunks(struct group_sync *s, struct round *r, const struct top
         why_set_first(&r->delay, "%s", reason.text);
 }
 
-static err_t prepare_round(struct group_sync *s, struct round *r, const json_t *copy, struct topology **ret,
-                           struct why *reterr)
+static bool is_lasting(err_t e)
+{
+    return e == ERR_FORBIDDEN || e == ERR_TOO_LARGE || e == ERR_CORRUPT || e == ERR_UNSUPPORTED;
+}
+
+static err_t prepare_round(struct group_sync *s, struct round *r, const json_t *copy, const json_t *limits,
+                           struct topology **ret, struct why *reterr)
 {
     const struct replicator_spec *spec = &s->settings->spec;
     struct resolver *resolver = &s->resolver;
     struct why reason;
-    err_t e = topology_new(s->sessions, json_object_get(copy, "topics"), ret, reterr), located = ERR_OK;
+    err_t e = topology_new(s->sessions, json_object_get(copy, "topics"), limits, ret, reterr);
+    err_t located = ERR_OK;
 
     if (e)
         return e;
@@ -105,12 +115,22 @@ static err_t prepare_round(struct group_sync *s, struct round *r, const json_t *
                       reterr);
     if (e)
         return e;
-    if (spec->has_identical_names && spec->syncs_groups)
+    if (spec->has_identical_names)
         located = opposites_locate(&resolver->opposites, s->sessions[REPLICATOR_SOURCE],
                                    (*ret)->metadata[REPLICATOR_SOURCE], s->data_dir, &reason);
     /* Even after an error, this drops the state topics of unrelated replicators. */
     e = round_refresh_state(r, reterr);
-    return located ? why(reterr, located, "%s", reason.text) : e;
+    if (located)
+        e = why(reterr, located, "%s", reason.text);
+    if (!e || is_lasting(e)) {
+        answers_judge_origins(&s->answers, r, json_object_get(copy, "origins"), !e);
+        post_status(s);
+    }
+    if (!is_lasting(e) || spec->syncs_groups)
+        return e;
+    /* Only the translation of offsets cannot do without the opposite replicators' runs. */
+    opposites_done(&resolver->opposites);
+    return round_refresh_state(r, reterr);
 }
 
 static bool is_catching_up(const struct resolver *r)
@@ -127,22 +147,25 @@ static bool run_round(struct group_sync *s, const json_t *copy)
     struct round r = { s->board, s->settings, &s->resolver, .is_final = s->settings->spec.cutover_id != 0 };
     struct topology *t = NULL;
     struct why reason = { "" };
-    err_t e = prepare_round(s, &r, copy, &t, &reason);
+    json_auto_t *topics = board_read(s->board, BOARD_TOPICS);
+    err_t e = prepare_round(s, &r, copy, json_object_get(topics, "limits"), &t, &reason);
     bool is_urgent = e == ERR_AGAIN && is_catching_up(&s->resolver);
 
     if (e) {
         r.delay = reason;
     } else {
         prune_chunks(s, &r, t);
+        is_urgent = answers_find_own_records(&s->answers, &r, t, json_object_get(topics, "inquiries"));
         if (s->settings->spec.syncs_groups)
             round_sync_groups(&r);
     }
     record_round(s, &r);
     if (r.is_final && e) {
         cutover_check_report_outage(&s->cutover, reason.text);
-    } else if (r.is_final && cutover_check_observe(&s->cutover, &r, t)) {
+    } else if (r.is_final) {
+        cutover_check_observe(&s->cutover, &r, t);
         post_status(s);
-        is_urgent = cutover_check_verify(&s->cutover, &r, t);
+        is_urgent |= cutover_check_verify(&s->cutover, &r, t);
     }
     round_done(&r);
     s->resolver.topology = topology_free(t);
@@ -159,8 +182,10 @@ static void load_settings(struct group_sync *s)
     cutover_check_follow(&s->cutover, &s->settings->spec);
 }
 
-static int64_t choose_pause_ms(const struct replicator_spec *spec)
+static int64_t choose_pause_ms(const struct replicator_spec *spec, const json_t *copy)
 {
+    if (json_object_size(json_object_get(copy, "origins")))
+        return QUESTION_ROUND_MS;
     if (spec->cutover_id)
         return CUTOVER_ROUND_MS;
     return spec->syncs_groups ? ROUND_MS : PRUNE_MS;
@@ -177,7 +202,7 @@ void group_sync_run(struct board *board, const char *data_dir)
 
         load_settings(&s);
         post_status(&s);
-        pause_ms = choose_pause_ms(&s.settings->spec);
+        pause_ms = choose_pause_ms(&s.settings->spec, copy);
         if (json_is_true(json_object_get(copy, "verified"))) {
             pause_ms = run_round(&s, copy) ? 0 : pause_ms;
         } else {
@@ -189,6 +214,7 @@ void group_sync_run(struct board *board, const char *data_dir)
         json_decref(copy);
     }
     cutover_check_done(&s.cutover);
+    answers_done(&s.answers);
     resolver_done(&s.resolver);
     json_decref(s.problems);
     kf_cluster_free(s.sessions[REPLICATOR_SOURCE]);

@@ -83,22 +83,23 @@ static struct partition_address get_address(const struct ledger *l, int32_t part
     return (struct partition_address){ l->session, str_of(l->topic), partition, l->leaders[partition] };
 }
 
-static err_t apply_position(struct ledger *l, struct slice key, struct slice value, int64_t timestamp)
+static err_t apply_position(struct ledger *l, const struct kf_record *record)
 {
+    struct slice key = record->key;
     struct kept_position *kept = map_get(&l->positions, key.p, key.n);
     struct position read;
 
-    if (!value.p) {
+    if (!record->value.p) {
         mem_free(map_remove(&l->positions, key.p, key.n));
         return ERR_OK;
     }
-    if (position_decode(value, &read))
+    if (position_decode_record(record, &read))
         return ERR_CORRUPT;
     if (!kept) {
         kept = mem_new(struct kept_position);
         map_set(&l->positions, key.p, key.n, kept);
     }
-    *kept = (struct kept_position){ read, timestamp };
+    *kept = (struct kept_position){ read, record->timestamp };
     return ERR_OK;
 }
 
@@ -119,9 +120,9 @@ static err_t apply_chunk(struct ledger *l, const struct state_key *key, struct s
     return chunk_cache_put(l->cache, key, value.p ? &chunk : NULL);
 }
 
-static err_t apply_record(struct ledger *l, int32_t partition, struct slice key, struct slice value,
-                          int64_t timestamp)
+static err_t apply_record(struct ledger *l, int32_t partition, const struct kf_record *record)
 {
+    struct slice key = record->key, value = record->value;
     struct state_key decoded;
     err_t e;
 
@@ -133,7 +134,7 @@ static err_t apply_record(struct ledger *l, int32_t partition, struct slice key,
     if (partition == STATE_CHUNKS)
         return decoded.kind == STATE_CHUNK ? apply_chunk(l, &decoded, value) : ERR_CORRUPT;
     if (decoded.kind == STATE_POSITION)
-        return apply_position(l, key, value, timestamp);
+        return apply_position(l, record);
     return decoded.kind == STATE_OWNER ? apply_owner(l, value) : ERR_OK;
 }
 
@@ -146,7 +147,7 @@ static err_t apply_batch(struct ledger *l, int32_t partition, const struct kf_ba
 
     while (!e && !(e = kf_records_next(&records, &record)))
         if (record.offset >= l->offsets[partition])
-            e = apply_record(l, partition, record.key, record.value, record.timestamp);
+            e = apply_record(l, partition, &record);
     return e == ERR_OUT_OF_RANGE ? ERR_OK : e;
 }
 
@@ -268,7 +269,7 @@ err_t ledger_append(struct ledger *l, int32_t partition, const struct record_lis
     err_t e = partition_append(&address, records, reterr);
 
     while (!e && record_list_next(&in, &key, &value)) {
-        e = apply_record(l, partition, key, value, 0);
+        e = apply_record(l, partition, &(struct kf_record){ .key = key, .value = value });
         if (e)
             (void)why(reterr, e, "cannot update the cache of %s: %s", l->topic, err_text(e));
     }

@@ -4,7 +4,8 @@
 #include "common/map_values.h"
 #include "common/mem.h"
 
-enum { NOTES_VERSION = 1, KIND_NOTE = 'n', KIND_MEMBER = 'm', KIND_SELECTION = 'f', KEY_HEAD_BYTES = 2 };
+enum { NOTES_VERSION = 1, KEY_HEAD_BYTES = 2 };
+enum { KIND_NOTE = 'n', KIND_MEMBER = 'm', KIND_SELECTION = 'f', KIND_RELEASE = 'r' };
 
 static void put_field(struct buf *out, struct slice field)
 {
@@ -71,6 +72,7 @@ void notes_done(struct notes *n)
 {
     map_free_values(&n->offsets);
     map_done(&n->members);
+    map_done(&n->released);
     *n = (struct notes){ 0 };
 }
 
@@ -108,10 +110,14 @@ err_t notes_apply(struct notes *n, struct slice key, struct slice value)
         return ERR_OK;
     if (key.p[1] == KIND_NOTE)
         return apply_note(n, key, value);
-    if (key.p[1] == KIND_MEMBER && value.p)
-        map_set(&n->members, key.p + KEY_HEAD_BYTES, key.n - KEY_HEAD_BYTES, n);
-    else if (key.p[1] == KIND_MEMBER)
-        map_remove(&n->members, key.p + KEY_HEAD_BYTES, key.n - KEY_HEAD_BYTES);
+    if (key.p[1] == KIND_MEMBER || key.p[1] == KIND_RELEASE) {
+        struct map *groups = key.p[1] == KIND_MEMBER ? &n->members : &n->released;
+
+        if (value.p)
+            map_set(groups, key.p + KEY_HEAD_BYTES, key.n - KEY_HEAD_BYTES, n);
+        else
+            map_remove(groups, key.p + KEY_HEAD_BYTES, key.n - KEY_HEAD_BYTES);
+    }
     if (key.p[1] != KIND_SELECTION)
         return ERR_OK;
     if (value.p && value.n < sizeof(n->filter_hash))
@@ -156,13 +162,23 @@ void notes_put_note(struct record_list *out, struct note_key key, const struct n
     record_list_add(out, buf_slice(&name), slice_make(value.p, value.n));
 }
 
-void notes_put_member(struct record_list *out, struct str group, bool is_member)
+static void put_group(struct record_list *out, uint8_t kind, struct str group, bool is_member)
 {
     OWNED_BUF key = { 0 };
 
-    begin_key(&key, KIND_MEMBER);
+    begin_key(&key, kind);
     buf_put(&key, group.p, group.n);
     record_list_add(out, buf_slice(&key), is_member ? slice_make("1", 1) : slice_make(NULL, 0));
+}
+
+void notes_put_member(struct record_list *out, struct str group, bool is_member)
+{
+    put_group(out, KIND_MEMBER, group, is_member);
+}
+
+void notes_put_release(struct record_list *out, struct str group, bool is_released)
+{
+    put_group(out, KIND_RELEASE, group, is_released);
 }
 
 void notes_put_selection(struct record_list *out, const uint64_t *filter_hash)

@@ -4,6 +4,8 @@
  *
  *   'n'  partition, source topic, group   a note (overwrite.h)
  *   'm'  group                            the group belongs to the fixed selection
+ *   'r'  group                            the group is released: it has passed a cutover check, and has not
+ *                                         consumed at the source since
  *   'f'                                   the selection is complete; the value identifies its filter */
 #ifndef KLAMM_REPLICATOR_GROUPS_NOTES_H
 #define KLAMM_REPLICATOR_GROUPS_NOTES_H
@@ -14,7 +16,7 @@
 /* The zero struct is empty. */
 struct notes {
     struct map offsets; /* encoded key -> struct note */
-    struct map members; /* group name */
+    struct map members, released; /* group name */
     bool has_selection;
     uint64_t filter_hash;
 };
@@ -44,9 +46,15 @@ struct note *notes_find(const struct notes *n, struct note_key key);
 /* As map_next, over the notes' keys. */
 bool notes_next_key(const struct notes *n, size_t *at, struct note_key *ret);
 
+static inline bool notes_is_released(const struct notes *n, struct str group)
+{
+    return map_get_str(&n->released, group) != NULL;
+}
+
 /* These append a record. NULL and false delete. */
 void notes_put_note(struct record_list *out, struct note_key key, const struct note *note);
 void notes_put_member(struct record_list *out, struct str group, bool is_member);
+void notes_put_release(struct record_list *out, struct str group, bool is_released);
 void notes_put_selection(struct record_list *out, const uint64_t *filter_hash);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "api/kafka/api_keys.h"
 #include "api/kafka/errors.h"
+#include "api/kafka/msg/list_offsets.h"
 #include "api/kafka/msg/offset_for_leader_epoch.h"
 #include "api/kafka/msg/produce.h"
 #include "common/clock.h"
@@ -132,6 +133,24 @@ err_t partition_append(const struct partition_address *p, const struct record_li
         e = produce_batch(p, buf_slice(&batch), reterr);
     }
     return e;
+}
+
+err_t partition_find_timestamp(const struct partition_address *p, int64_t timestamp, int64_t *ret,
+                               struct why *reterr)
+{
+    struct kf_list_offsets_request_list_offsets_partition wanted = { p->partition, -1, timestamp };
+    struct kf_list_offsets_request_list_offsets_topic topic = { p->topic, &wanted, 1 };
+    struct kf_list_offsets_request request = { .replica_id = -1, .topics = &topic, .topics_n = 1 };
+    const struct kf_list_offsets_response *r;
+    OWNED_ARENA a = { 0 };
+    err_t e = call_leader(p, "query", KF_API_LIST_OFFSETS, &request, &a, (const void **)&r, reterr);
+
+    if (e)
+        return e;
+    if (r->topics_n != 1 || r->topics[0].partitions_n != 1)
+        return explain_failure(p, "query", ERR_MALFORMED, "the response is empty", reterr);
+    *ret = r->topics[0].partitions[0].offset;
+    return check_code(p, "query", r->topics[0].partitions[0].error_code, reterr);
 }
 
 err_t partition_find_epoch_end(const struct partition_address *p, int32_t epoch, int64_t *ret,

@@ -25,6 +25,9 @@ err_t partition_fetch(const struct partition_address *p, int64_t offset, int32_t
 /* Produces with acks=all and without a transaction. After an error, some records can have been written. */
 err_t partition_append(const struct partition_address *p, const struct record_list *records,
                        struct why *reterr);
+/* Returns the first offset whose timestamp is at least `timestamp`, or -1 if there is none. */
+err_t partition_find_timestamp(const struct partition_address *p, int64_t timestamp, int64_t *ret,
+                               struct why *reterr);
 /* Returns the offset that follows a leader epoch, or -1 if the leader does not know the epoch. */
 err_t partition_find_epoch_end(const struct partition_address *p, int32_t epoch, int64_t *ret,
                                struct why *reterr);

@@ -70,14 +70,9 @@ static struct scan *get_scan(struct resolver *r, enum scan_kind kind, const stru
     return scan;
 }
 
-static bool is_same_topic(const struct uuid *a, const struct uuid *b)
-{
-    return uuid_is_zero(a) || uuid_is_zero(b) || uuid_eq(a, b);
-}
-
 static bool describes_topics(const struct position *p, const struct uuid *source, const struct uuid *target)
 {
-    return is_same_topic(&p->source_topic_id, source) && is_same_topic(&p->target_topic_id, target);
+    return topic_ids_match(&p->source_topic_id, source) && topic_ids_match(&p->target_topic_id, target);
 }
 
 err_t resolver_get_runs(const struct resolver *r, const struct replicated_partition *p,

@@ -17,7 +17,8 @@ enum { BATCH_GROUPS = 50, NOTES_MAX = 500000, GROUP_NAME_BYTES = 256 };
 struct visit {
     const struct listed_group *group;
     struct group_offsets *source, *target, commits;
-    bool has_problem;
+    bool has_problem, is_released;
+    bool switches; /* in the cutover of a final round */
 };
 
 void why_set_first(struct why *text, const char *format, ...)
@@ -35,6 +36,8 @@ void round_done(struct round *r)
 {
     arena_done(&r->arena);
     buf_done(&r->placements);
+    map_done(&r->switching);
+    map_done(&r->checked_topics);
     json_decref(r->problems);
 }
 
@@ -52,9 +55,7 @@ err_t round_refresh_state(struct round *r, struct why *reterr)
 {
     struct resolver *resolver = r->resolver;
     /* In this order, our runs include every copy that the opposite positions have passed. */
-    err_t e = r->settings->spec.syncs_groups
-                  ? opposites_refresh(&resolver->opposites, resolver->cluster_ids[REPLICATOR_TARGET], reterr)
-                  : ERR_OK;
+    err_t e = opposites_refresh(&resolver->opposites, resolver->cluster_ids[REPLICATOR_TARGET], reterr);
 
     if (!e)
         e = ledger_refresh(resolver->own, STATE_PARTITIONS, reterr);
@@ -97,10 +98,13 @@ static void report_error(struct round *r, struct visit *v, err_t e, const char *
     struct why text;
 
     (void)why(&text, e, "%s: %s", action, reason[0] ? reason : err_text(e));
-    if (e == ERR_FORBIDDEN || e == ERR_INVALID)
+    if (e == ERR_FORBIDDEN || e == ERR_INVALID) {
         report_problem(r, v, NULL, text.text);
-    else
-        why_set_first(&r->delay, "group %.*s: %s", STR_ARG(v->group->name), text.text);
+        return;
+    }
+    why_set_first(&r->delay, "group %.*s: %s", STR_ARG(v->group->name), text.text);
+    if (v->switches)
+        why_set_first(&r->obstacle, "group %.*s: %s", STR_ARG(v->group->name), text.text);
 }
 
 static void report_accuracy(struct round *r, struct visit *v, const struct placement *at)
@@ -122,7 +126,7 @@ static void report_accuracy(struct round *r, struct visit *v, const struct place
                   "skip such records",
                   (long long)found->translation.offset, PARTITION_ARG(p), found->stalled_topic);
         report_problem(r, v, p, text.text);
-    } else if (found->translation.accuracy == TRANSLATION_HELD) {
+    } else if (found->translation.accuracy == TRANSLATION_HELD && v->switches) {
         why_set_first(&r->pending, "group %.*s needs the opposite replicator to catch up in %.*s-%d",
                       STR_ARG(v->group->name), PARTITION_ARG(p));
     }
@@ -138,6 +142,12 @@ static uint32_t hash_metadata(const struct committed_offset *o)
     return o && o->metadata.n ? crc32c(0, o->metadata.p, o->metadata.n) : 0;
 }
 
+static const struct committed_offset *find_target_offset(const struct visit *v,
+                                                         const struct replicated_partition *p)
+{
+    return group_offsets_find(v->target, p->topic->names[REPLICATOR_TARGET], p->index);
+}
+
 /* Completes `at`, and adds the note and the commit that it calls for. */
 static void decide_offset(struct round *r, struct visit *v, const struct committed_offset *source,
                           struct placement *at, struct record_list *notes)
@@ -145,16 +155,11 @@ static void decide_offset(struct round *r, struct visit *v, const struct committ
     const struct replicated_partition *p = at->partition;
     const struct notes *known = &r->resolver->own->notes;
     const struct note *note = notes_find(known, make_key(v, p));
-    const struct committed_offset *target =
-        group_offsets_find(v->target, p->topic->names[REPLICATOR_TARGET], p->index);
-    const struct listed_group *listed = group_list_find(&r->lists[REPLICATOR_TARGET], v->group->name);
+    const struct committed_offset *target = find_target_offset(v, p);
     enum overwrite_action action;
     struct offset_facts facts;
     struct note next;
 
-    at->target = target ? target->offset : -1;
-    /* The error is UNSTABLE_OFFSET_COMMIT: a transaction at the target is committing this offset. */
-    at->has_consumers = (listed && listed->has_members) || (target && target->error_code);
     facts = (struct offset_facts){ .source = source->offset,
                                    .metadata_crc = hash_metadata(source),
                                    .translation = at->resolution.translation,
@@ -187,31 +192,108 @@ static void decide_offset(struct round *r, struct visit *v, const struct committ
                                        .offset = next.written };
 }
 
+/* A trial at the new cluster must not move a group that still belongs to the old one. */
+static bool is_withheld(const struct round *r, const struct visit *v, const struct placement *at)
+{
+    struct note_key key = make_key(v, at->partition);
+
+    if (!r->settings->spec.is_way_back || round_was_released_there(r, key))
+        return false;
+    if (!v->switches)
+        return true;
+    return !r->settings->cutover_groups && group_list_find(&r->lists[REPLICATOR_TARGET], key.group) &&
+           !note_explains(notes_find(&r->resolver->own->notes, key), at->target);
+}
+
+static struct placement begin_placement(const struct round *r, const struct visit *v,
+                                        const struct replicated_partition *p, int64_t offset)
+{
+    const struct committed_offset *target = find_target_offset(v, p);
+    const struct listed_group *listed = group_list_find(&r->lists[REPLICATOR_TARGET], v->group->name);
+    struct placement at = { .group = v->group, .partition = p, .committed = offset };
+
+    at.target = target ? target->offset : -1;
+    /* The error is UNSTABLE_OFFSET_COMMIT: a transaction at the target is committing this offset. */
+    at.has_consumers = (listed && listed->has_members) || (target && target->error_code);
+    at.is_echo = opposites_wrote(&r->resolver->opposites, make_key(v, p), offset);
+    at.is_released = v->is_released;
+    at.is_withheld = !at.is_echo && is_withheld(r, v, &at);
+    at.has_left = at.is_echo && !r->settings->cutover_groups &&
+                  (at.has_consumers ||
+                   (at.target >= 0 &&
+                    !note_explains(notes_find(&r->resolver->own->notes, make_key(v, p)), at.target)));
+    return at;
+}
+
 static void visit_offset(struct round *r, struct visit *v, const struct committed_offset *source,
                          struct record_list *notes)
 {
     const struct replicated_partition *p =
         topology_find(r->resolver->topology, source->topic, source->partition);
-    struct placement at = { .group = v->group, .partition = p, .committed = source->offset };
     struct why reason = { "" };
-    err_t e;
+    struct placement at;
+    err_t e = ERR_OK;
 
-    if (p && source->error_code)
+    if (p && source->error_code && v->switches)
         why_set_first(&r->pending, "the source answers %s for group %.*s in %.*s-%d",
                       kf_error_name(source->error_code), STR_ARG(v->group->name), PARTITION_ARG(p));
-    if (!p || source->offset < 0 || opposites_wrote(&r->resolver->opposites, make_key(v, p), source->offset))
+    if (!p || source->offset < 0)
         return;
-    e = resolver_translate(r->resolver, p, source->offset, source->leader_epoch, &at.resolution, &reason);
+    at = begin_placement(r, v, p, source->offset);
+    if (r->is_final && !v->switches && !v->is_released && !at.is_echo &&
+        settings_switches_topic(r->settings, source->topic))
+        why_set_first(&r->staying, "Group %.*s stays at the source, and reads topic %.*s",
+                      STR_ARG(v->group->name), STR_ARG(source->topic));
+    if ((at.is_echo || at.is_withheld) && !v->switches)
+        return;
+    if (!at.has_left)
+        e = resolver_translate(r->resolver, p, source->offset, source->leader_epoch, &at.resolution, &reason);
     if (e) {
         report_error(r, v, e, "cannot translate its offset", reason.text);
         return;
     }
-    decide_offset(r, v, source, &at, notes);
-    if (!at.has_moved)
-        report_accuracy(r, v, &at);
+    if (!at.is_echo && !at.is_withheld) {
+        decide_offset(r, v, source, &at, notes);
+        at.has_left = at.has_moved && v->is_released && !r->settings->cutover_groups;
+        if (!at.has_moved)
+            report_accuracy(r, v, &at);
+    }
     at.resolution.stalled_topic = NULL; /* it does not outlive the batch */
-    if (r->is_final)
+    if (v->switches)
         buf_put(&r->placements, &at, sizeof(at));
+}
+
+static void select_for_cutover(struct round *r, struct visit *v)
+{
+    const struct settings *s = r->settings;
+    const struct group_offsets *g = v->source;
+
+    if (s->cutover_groups)
+        v->switches = replicator_filter_selects(s->cutover_groups, v->group->name);
+    else
+        v->switches = !s->cutover_topics || g->error;
+    for (size_t i = 0; !s->cutover_groups && !v->switches && i < g->n; i++)
+        v->switches = settings_switches_topic(s, g->items[i].topic);
+    if (!v->switches)
+        return;
+    map_set(&r->switching, v->group->name.p, v->group->name.n, r);
+    for (size_t i = 0; i < g->n; i++)
+        map_set(&r->checked_topics, g->items[i].topic.p, g->items[i].topic.n, r);
+}
+
+/* A check that was only a rehearsal must not count later. */
+static bool has_resumed_at_source(const struct round *r, const struct visit *v)
+{
+    for (size_t i = 0; i < v->source->n; i++) {
+        const struct committed_offset *o = &v->source->items[i];
+        struct note_key key = { v->group->name, o->topic, o->partition };
+        const struct note *note = notes_find(&r->resolver->own->notes, key);
+
+        if (o->offset >= 0 && topology_find(r->resolver->topology, o->topic, o->partition) &&
+            (!note || note->source != o->offset) && !opposites_wrote(&r->resolver->opposites, key, o->offset))
+            return true;
+    }
+    return v->group->has_members;
 }
 
 static bool reads_replicated_topic(const struct round *r, const struct group_offsets *g)
@@ -230,6 +312,8 @@ static void prepare_visit(struct round *r, struct visit *v)
     err_t e;
 
     *v->target = (struct group_offsets){ .group = v->group->name, .coordinator = -1 };
+    if (r->is_final)
+        select_for_cutover(r, v);
     if (v->group->kind == GROUP_SHARE)
         report_problem(
             r, v, NULL,
@@ -240,6 +324,7 @@ static void prepare_visit(struct round *r, struct visit *v)
     if (v->source->error || !reads_replicated_topic(r, v->source))
         return;
     r->groups++;
+    r->switching_groups += v->switches;
     if (listed && listed->kind == GROUP_SHARE) {
         report_problem(r, v, NULL,
                        "the target has a share group with this name. Delete that group");
@@ -255,6 +340,11 @@ static void prepare_visit(struct round *r, struct visit *v)
 
 static void visit_group(struct round *r, struct visit *v, struct arena *a, struct record_list *notes)
 {
+    v->is_released = notes_is_released(&r->resolver->own->notes, v->group->name);
+    if (v->is_released && has_resumed_at_source(r, v)) {
+        notes_put_release(notes, v->group->name, false);
+        v->is_released = false;
+    }
     if (v->target->error)
         report_error(r, v, v->target->error, "cannot read its offsets at the target", v->target->reason);
     if (v->target->error || v->target->coordinator < 0)
@@ -292,7 +382,7 @@ static void commit_group(struct round *r, struct visit *v)
             report_error(r, v, partition_convert_error(sent->error_code), action,
                          kf_error_name(sent->error_code));
     }
-    if (!v->has_problem)
+    if (!v->has_problem && v->switches)
         why_set_first(&r->pending, "the offsets of group %.*s are being committed", STR_ARG(v->group->name));
 }
 
@@ -363,6 +453,7 @@ void round_sync_groups(struct round *r)
             why_set_first(&r->delay, "at the %s, %s", side == REPLICATOR_SOURCE ? "source" : "target",
                           r->lists[side].reason.text);
     }
+    r->obstacle = r->delay;
     e = selection_apply(r->settings, r->resolver->own, &r->lists[REPLICATOR_SOURCE], &r->arena, &r->selected,
                         &reason);
     for (size_t i = 0; !e && i < r->selected.n; i += BATCH_GROUPS)
@@ -371,6 +462,8 @@ void round_sync_groups(struct round *r)
     r->is_complete = !e && !r->lists[REPLICATOR_SOURCE].error;
     if (!e && !r->delay.text[0] && r->resolver->round % ROUNDS_PER_CLEANUP == 0)
         e = delete_unused_notes(r, &reason);
-    if (e)
+    if (e) {
         why_set_first(&r->delay, "%s", reason.text);
+        why_set_first(&r->obstacle, "%s", reason.text);
+    }
 }

@@ -16,6 +16,10 @@ struct placement {
     int64_t target;     /* -1: none */
     bool has_moved;     /* the group's consumers have committed at the target since it was synchronized */
     bool has_consumers; /* at the target */
+    bool is_echo;       /* an opposite replicator committed the offset at the source */
+    bool is_released;   /* the group is (notes.h) */
+    bool is_withheld;   /* a way back may not commit it */
+    bool has_left;      /* the group already runs at the target, so the cutover does not check the offset */
 };
 
 /* The owner sets the members up to `is_final`, and zeroes the rest. */
@@ -28,13 +32,20 @@ struct round {
     struct arena arena;
     struct group_list lists[REPLICATOR_SIDES];
     struct group_list selected;
-    struct buf placements; /* without the offsets that an opposite replicator committed */
+    struct buf placements; /* of the switching groups */
     json_t *problems;      /* NULL: none */
     int64_t groups;        /* selected, with an offset in a replicated partition */
     int64_t failures;      /* the groups that have a problem */
     struct why delay;      /* the first transient obstacle; empty if there was none */
-    struct why pending;    /* the first offset that is not final at the target yet */
+    struct why pending;    /* the first switching group whose offsets are not final at the target yet */
     bool is_complete;      /* every selected group was listed and visited */
+
+    /* These describe the cutover of a final round. */
+    struct map switching;      /* the names of the groups that switch */
+    int64_t switching_groups;  /* those with an offset in a replicated partition */
+    struct map checked_topics; /* those that they read, and the replicated ones whose producers switch */
+    struct why obstacle;       /* the first delay that concerns them */
+    struct why staying;        /* a group that does not switch, but reads a topic whose producers do */
 };
 
 void round_done(struct round *r);
@@ -45,6 +56,16 @@ bool round_may_continue(const struct round *r);
 err_t round_refresh_state(struct round *r, struct why *reterr);
 /* Needs a successful round_refresh_state. */
 void round_sync_groups(struct round *r);
+
+/* Records that the switching groups have passed the cutover check. */
+err_t round_release_groups(const struct round *r, struct why *reterr);
+/* Whether the group has passed a cutover check of an opposite replicator that copies the partition. */
+bool round_was_released_there(const struct round *r, struct note_key key);
+/* Whether a switching client uses the source topic. */
+bool round_checks_topic(const struct round *r, struct str topic);
+/* As topology_next, over the partitions of `checked_topics`. */
+const struct replicated_partition *round_next_checked(const struct round *r,
+                                                      const struct replicated_partition *previous);
 
 /* Sets `text` unless it already has a value. */
 void why_set_first(struct why *text, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -2,6 +2,7 @@
 
 #include "api/kafka/api_keys.h"
 #include "api/kafka/msg/list_offsets.h"
+#include "common/json.h"
 #include "common/mem.h"
 
 enum { TIMESTAMP_LATEST = -1, TIMESTAMP_EARLIEST = -2, LAST_VERSION_WITHOUT_TIMEOUT = 9 };
@@ -47,7 +48,19 @@ static void fill_side(const struct topology *t, struct replicated_topic *topic, 
     }
 }
 
-static void add_topic(struct topology *t, const json_t *copied)
+static void read_logs(struct replicated_topic *topic, const json_t *limits)
+{
+    const json_t *source = json_object_get(limits, "source"), *target = json_object_get(limits, "target");
+
+    topic->has_logs = target != NULL;
+    topic->logs[REPLICATOR_TARGET] = (struct log_settings){ json_get_bool(target, "isCompacted"),
+                                                            json_get_int_or(target, "retentionMs", -1) };
+    topic->logs[REPLICATOR_SOURCE] = (struct log_settings){
+        json_get_bool(source ? source : target, "isCompacted"), json_get_int_or(source, "retentionMs", -1)
+    };
+}
+
+static void add_topic(struct topology *t, const json_t *copied, const json_t *limits)
 {
     struct str name = str_of(json_string_value(json_object_get(copied, "name")));
     struct str target_name = str_of(json_string_value(json_object_get(copied, "targetName")));
@@ -65,11 +78,13 @@ static void add_topic(struct topology *t, const json_t *copied)
         topic->partitions[i] = (struct replicated_partition){ .topic = topic, .index = i };
     fill_side(t, topic, REPLICATOR_SOURCE);
     fill_side(t, topic, REPLICATOR_TARGET);
-    map_set(&t->by_source_name, name.p, name.n, topic);
+    read_logs(topic, json_object_get(limits, target_name.p));
+    map_set(&t->by_name[REPLICATOR_SOURCE], name.p, name.n, topic);
+    map_set(&t->by_name[REPLICATOR_TARGET], target_name.p, target_name.n, topic);
 }
 
 err_t topology_new(struct kf_cluster *const sessions[REPLICATOR_SIDES], const json_t *copied,
-                   struct topology **ret, struct why *reterr)
+                   const json_t *limits, struct topology **ret, struct why *reterr)
 {
     struct topology *t = mem_new(struct topology);
     err_t e;
@@ -84,7 +99,7 @@ err_t topology_new(struct kf_cluster *const sessions[REPLICATOR_SIDES], const js
     }
     t->topics = arena_array(&t->arena, json_array_size(copied) + 1, sizeof(*t->topics));
     for (size_t i = 0; i < json_array_size(copied); i++)
-        add_topic(t, json_array_get(copied, i));
+        add_topic(t, json_array_get(copied, i), limits);
     topology_list_offsets(t, REPLICATOR_SOURCE, OFFSET_START);
     topology_list_offsets(t, REPLICATOR_TARGET, OFFSET_START);
     *ret = t;
@@ -97,7 +112,8 @@ struct topology *topology_free(struct topology *t)
         return NULL;
     map_done(&t->described[REPLICATOR_SOURCE]);
     map_done(&t->described[REPLICATOR_TARGET]);
-    map_done(&t->by_source_name);
+    map_done(&t->by_name[REPLICATOR_SOURCE]);
+    map_done(&t->by_name[REPLICATOR_TARGET]);
     arena_done(&t->arena);
     mem_free(t);
     return NULL;
@@ -162,12 +178,21 @@ void topology_list_offsets(struct topology *t, enum replicator_side side, enum l
         list_at_broker(t, side, which, t->metadata[side]->brokers[i].node_id);
 }
 
+static const struct replicated_partition *find_partition(const struct replicated_topic *topic, int32_t index)
+{
+    return topic && index >= 0 && index < topic->partitions_n ? &topic->partitions[index] : NULL;
+}
+
 const struct replicated_partition *topology_find(const struct topology *t, struct str source_topic,
                                                  int32_t partition)
 {
-    const struct replicated_topic *topic = map_get_str(&t->by_source_name, source_topic);
+    return find_partition(map_get_str(&t->by_name[REPLICATOR_SOURCE], source_topic), partition);
+}
 
-    return topic && partition >= 0 && partition < topic->partitions_n ? &topic->partitions[partition] : NULL;
+const struct replicated_partition *topology_find_by_target(const struct topology *t, struct str target_topic,
+                                                           int32_t partition)
+{
+    return find_partition(map_get_str(&t->by_name[REPLICATOR_TARGET], target_topic), partition);
 }
 
 const struct replicated_partition *topology_next(const struct topology *t,

@@ -18,9 +18,16 @@ struct replicated_partition {
     struct partition_side sides[REPLICATOR_SIDES];
 };
 
+struct log_settings {
+    bool is_compacted;
+    int64_t retention_ms; /* -1: no limit, or unknown */
+};
+
 struct replicated_topic {
     struct str names[REPLICATOR_SIDES];
     struct uuid ids[REPLICATOR_SIDES]; /* zero: unknown */
+    struct log_settings logs[REPLICATOR_SIDES];
+    bool has_logs; /* the topic thread has read them */
     struct replicated_partition *partitions; /* all that the source has */
     int32_t partitions_n;
 };
@@ -32,12 +39,12 @@ struct topology {
     struct map described[REPLICATOR_SIDES];
     struct replicated_topic *topics; /* those of the copier that exist at the source */
     size_t topics_n;
-    struct map by_source_name;
+    struct map by_name[REPLICATOR_SIDES];
 };
 
-/* `copied` is `topics` of BOARD_COPY. Lists the start offsets. */
+/* `copied` is `topics` of BOARD_COPY, and `limits` is that of BOARD_TOPICS. Lists the start offsets. */
 err_t topology_new(struct kf_cluster *const sessions[REPLICATOR_SIDES], const json_t *copied,
-                   struct topology **ret, struct why *reterr);
+                   const json_t *limits, struct topology **ret, struct why *reterr);
 /* NULL is fine; returns NULL. */
 struct topology *topology_free(struct topology *t);
 /* Offsets that cannot be listed stay unknown. */
@@ -48,6 +55,8 @@ const struct kf_metadata_response_metadata_response_topic *
 topology_describe(const struct topology *t, enum replicator_side side, struct str topic);
 const struct replicated_partition *topology_find(const struct topology *t, struct str source_topic,
                                                  int32_t partition);
+const struct replicated_partition *topology_find_by_target(const struct topology *t, struct str target_topic,
+                                                           int32_t partition);
 /* Returns the first partition after NULL. */
 const struct replicated_partition *topology_next(const struct topology *t,
                                                  const struct replicated_partition *previous);

@@ -6,75 +6,92 @@ struct pair {
     int64_t source, target;
 };
 
-static int64_t max64(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
-static struct pair search_by_source(const struct chunk *c, int64_t offset)
+static struct run search_chunk(const struct chunk *c, enum chunk_search search, int64_t offset)
 {
     struct chunk_reader reader = chunk_read(c);
     struct run run;
 
     while (chunk_next(&reader, &run)) {
-        int64_t into = max64(offset - run.source, 0);
+        int64_t into = max_i64(offset - (search == CHUNK_BY_SOURCE ? run.source : run.target), 0);
 
         if (into < run.length)
-            return (struct pair){ true, run.source + into, run.target + into };
+            return (struct run){ run.source + into, run.target + into, run.length - into };
     }
-    return (struct pair){ 0 };
+    return (struct run){ 0 };
 }
 
-/* The chunk is an opposite replicator's, so its target is our source. */
-static struct pair search_by_target(const struct chunk *c, int64_t offset)
+/* Returns the first chunk that is still known and ends after the target offset, or else the open one. */
+static err_t find_target_chunk(const struct mapping *m, int64_t offset, struct chunk *ret)
 {
-    struct chunk_reader reader = chunk_read(c);
-    struct run run;
+    err_t e = ERR_OK;
 
-    while (chunk_next(&reader, &run)) {
-        int64_t into = max64(offset - run.target, 0);
+    *ret = m->position->open;
+    if (offset < ret->target_from && ret->source_from > m->position->first_offset)
+        e = m->find_chunk(m, CHUNK_BY_TARGET, offset, ret);
+    return e == ERR_NOT_FOUND ? ERR_AGAIN : e;
+}
 
-        if (into < run.length)
-            return (struct pair){ true, run.target + into, run.source + into };
+err_t mapping_find_known_target(const struct mapping *m, int64_t *ret)
+{
+    struct chunk c;
+    err_t e = find_target_chunk(m, 0, &c);
+
+    *ret = c.target_from;
+    return e;
+}
+
+err_t mapping_find_run(const struct mapping *m, enum chunk_search search, int64_t offset, struct run *ret)
+{
+    const struct chunk *open = &m->position->open;
+    struct chunk c;
+    err_t e;
+
+    *ret = (struct run){ 0 };
+    if (search == CHUNK_BY_TARGET) {
+        e = find_target_chunk(m, offset, &c);
+        if (!e)
+            *ret = search_chunk(&c, search, offset);
+        return e;
     }
-    return (struct pair){ 0 };
+    for (offset = max_i64(offset, m->position->first_offset); offset < open->source_from;
+         offset = c.source_to) {
+        e = m->find_chunk(m, search, offset, &c);
+        if (e == ERR_NOT_FOUND || (!e && c.source_to <= offset))
+            return ERR_AGAIN;
+        if (!e)
+            *ret = search_chunk(&c, search, offset);
+        if (e || ret->length)
+            return e;
+    }
+    *ret = search_chunk(open, search, offset);
+    return ERR_OK;
 }
 
 /* Finds the first record at or after `offset` that was copied to the target. */
 static err_t find_copy(const struct mapping *m, int64_t offset, struct pair *ret)
 {
-    const struct chunk *open = &m->position->open;
+    struct run run;
+    err_t e = mapping_find_run(m, CHUNK_BY_SOURCE, offset, &run);
 
-    while (offset < open->source_from) {
-        struct chunk c;
-        err_t e = m->find_chunk(m, CHUNK_BY_SOURCE, offset, &c);
-
-        if (e == ERR_NOT_FOUND || (!e && c.source_to <= offset))
-            return ERR_AGAIN;
-        if (e)
-            return e;
-        *ret = search_by_source(&c, offset);
-        if (ret->is_found)
-            return ERR_OK;
-        offset = c.source_to;
-    }
-    *ret = search_by_source(open, offset);
-    return ERR_OK;
+    *ret = (struct pair){ run.length > 0, run.source, run.target };
+    return e;
 }
 
-/* Finds the first record at or after `offset` that came from the target. If its run was deleted or belongs to
- * an earlier lineage, the result is the start of the target's log, with a source offset of -1. */
+/* Finds the first record at or after `offset` that came from the target's current topic. If its run was
+ * deleted or precedes a truncation, the result is the start of the target's log, with a source offset of -1. */
 static err_t find_original(const struct mapping *m, int64_t offset, struct pair *ret)
 {
-    struct chunk c = m->position->open;
+    struct chunk c;
+    struct run run;
+    err_t e;
 
-    if (offset < c.target_from && c.source_from > m->position->first_offset) {
-        err_t e = m->find_chunk(m, CHUNK_BY_TARGET, offset, &c);
-
-        if (e)
-            return e == ERR_NOT_FOUND ? ERR_AGAIN : e;
-    }
-    *ret = offset < c.target_from ? (struct pair){ true, -1, 0 } : search_by_target(&c, offset);
+    offset = max_i64(offset, m->position->history.earlier_end);
+    e = find_target_chunk(m, offset, &c);
+    if (e)
+        return e;
+    run = search_chunk(&c, CHUNK_BY_TARGET, offset);
+    *ret = offset < c.target_from ? (struct pair){ true, -1, 0 }
+                                  : (struct pair){ run.length > 0, run.target, run.source };
     return ERR_OK;
 }
 
@@ -98,7 +115,7 @@ int64_t directions_get_opposite_position(const struct directions *d)
     int64_t position = 0;
 
     for (size_t i = 0; i < d->reverse_n; i++)
-        position = max64(position, d->reverse[i].position->open.source_to);
+        position = max_i64(position, d->reverse[i].position->open.source_to);
     return position;
 }
 
@@ -108,7 +125,7 @@ static bool was_copied_back(const struct directions *d, int64_t offset)
     for (size_t i = 0; i < d->reverse_n; i++) {
         const struct position *p = d->reverse[i].position;
 
-        if (p->open.source_end > max64(offset, p->first_offset))
+        if (p->open.source_end > max_i64(offset, p->first_offset))
             return true;
     }
     return false;
@@ -127,15 +144,15 @@ static void apply_original(const struct directions *d, struct pair copy, struct 
 /* No record from the target is ahead of the group, but the target can have records that are yet to come. */
 static void apply_opposite_position(const struct directions *d, struct pair copy, struct translation *t)
 {
-    int64_t position = max64(directions_get_opposite_position(d), d->target_start);
-    int64_t bound = max64(position, d->uncopied_from);
+    int64_t position = max_i64(directions_get_opposite_position(d), d->target_start);
+    int64_t bound = max_i64(position, d->uncopied_from);
 
     if (bound < t->offset)
         *t = (struct translation){ bound, TRANSLATION_HELD };
     else if (copy.is_found)
         return;
     else if (d->translates_back)
-        t->offset = max64(t->offset, position);
+        t->offset = max_i64(t->offset, position);
     else if (was_copied_back(d, t->offset))
         t->accuracy = t->offset ? TRANSLATION_REPEATING : TRANSLATION_NOT_BACK;
 }
@@ -146,8 +163,8 @@ err_t translate_offset(const struct directions *d, int64_t offset, struct transl
     struct pair copy, original;
     err_t e;
 
-    offset = max64(offset, d->source_start);
-    e = find_copy(&d->forward, max64(offset, p->first_offset), &copy);
+    offset = max_i64(offset, d->source_start);
+    e = find_copy(&d->forward, offset, &copy);
     if (!e)
         e = find_first_original(d, offset, &original);
     if (e)
@@ -161,20 +178,6 @@ err_t translate_offset(const struct directions *d, int64_t offset, struct transl
     if (offset < p->first_offset && translation_is_usable(*ret))
         ret->accuracy = TRANSLATION_UNCOPIED;
     /* An offset that is out of range would send a consumer to the end of the log. */
-    ret->offset = max64(ret->offset, d->target_start);
+    ret->offset = max_i64(ret->offset, d->target_start);
     return ERR_OK;
-}
-
-err_t translate_record(const struct directions *d, int64_t offset, int64_t *ret)
-{
-    struct pair p = { 0 };
-    err_t e = offset < d->forward.position->first_offset ? ERR_OK : find_copy(&d->forward, offset, &p);
-
-    for (size_t i = 0; !e && !(p.is_found && p.source == offset); i++) {
-        if (i == d->reverse_n)
-            return ERR_NOT_FOUND;
-        e = find_original(&d->reverse[i], offset, &p);
-    }
-    *ret = p.target;
-    return e;
 }

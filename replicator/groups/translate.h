@@ -58,9 +58,11 @@ static inline bool translation_is_usable(struct translation t)
 
 /* ERR_AGAIN while a chunk that is needed is not known. */
 err_t translate_offset(const struct directions *d, int64_t offset, struct translation *ret);
-/* Returns the target offset of the source's record at exactly `offset`, whichever side is the original.
- * ERR_NOT_FOUND if the record has no counterpart; ERR_AGAIN as above. */
-err_t translate_record(const struct directions *d, int64_t offset, int64_t *ret);
+/* Returns the first copied records at or after an offset of the mapping's source or target; a length of 0 if
+ * there are none. ERR_AGAIN as above. */
+err_t mapping_find_run(const struct mapping *m, enum chunk_search search, int64_t offset, struct run *ret);
+/* Returns the target offset from which the runs are complete. ERR_AGAIN as above. */
+err_t mapping_find_known_target(const struct mapping *m, int64_t *ret);
 /* The highest position of the opposite replicators; 0 if there is none. */
 int64_t directions_get_opposite_position(const struct directions *d);
 

@@ -1,6 +1,7 @@
 #include "replicator/groups/translate.h"
 
 #include "common/rng.h"
+#include "replicator/groups/spans.h"
 #include "tests/lib/test.h"
 
 enum { SEEDS = 60, STEPS = 500, LOG_MAX = 8192, CHUNKS_MAX = 256, MARKER = 0 };
@@ -184,7 +185,7 @@ static void one_way_equals_the_definition(void **state)
             assert_int_equal(t.offset, translate_by_search(x));
             assert_int_equal(t.accuracy,
                              x > world.a.position.open.source_to ? TRANSLATION_AHEAD : TRANSLATION_EXACT);
-            assert_int_equal(translate_record(&d, x, &at), is_copied ? ERR_OK : ERR_NOT_FOUND);
+            assert_ok(span_find_lowest_twin(&d, REPLICATOR_SOURCE, x, &at));
             assert_true(!is_copied || at == t.offset);
         }
     }
@@ -272,8 +273,61 @@ static void nothing_repeats_if_producers_use_one_side_at_a_time(void **state)
             assert_int_equal(count_records(&world.b, t.offset), count_records(&world.a, x));
             if (x == world.a.end || world.a.ids[x] == MARKER)
                 continue;
-            assert_ok(translate_record(&d, x, &at));
+            assert_ok(span_find_lowest_twin(&d, REPLICATOR_SOURCE, x, &at));
             assert_int_equal(world.b.ids[at], world.a.ids[x]);
+        }
+    }
+}
+
+static void the_lowest_twin_equals_the_definition(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct mapping reverse = map_site(&world.b);
+        struct directions d = { map_site(&world.a), &reverse, 1, .translates_back = true };
+        enum replicator_side side = seed % 2 ? REPLICATOR_SOURCE : REPLICATOR_TARGET;
+        const struct site *here = seed % 2 ? &world.a : &world.b, *there = seed % 2 ? &world.b : &world.a;
+        int64_t expected = INT64_MAX, found;
+
+        begin_world(seed);
+        run_active_active();
+        for (int64_t x = here->end; x-- > 0;) {
+            if (here->ids[x] != MARKER && find_id(there, here->ids[x]) >= 0)
+                expected = min_i64(expected, find_id(there, here->ids[x]));
+            assert_ok(span_find_lowest_twin(&d, side, x, &found));
+            assert_int_equal(found, expected);
+        }
+    }
+}
+
+static bool is_loop(const struct uuid *target_id, bool restores, int64_t offset)
+{
+    struct mapping opposite = map_site(&world.b);
+    struct origin_verdict v;
+
+    assert_ok(span_judge_origin(&opposite, 1, target_id, restores, offset, &v));
+    assert_true(v.until > offset);
+    return v.is_loop;
+}
+
+static void only_a_copy_from_the_current_topic_is_a_loop(void **state)
+{
+    const struct uuid id = { { 1 } }, recreated = { { 2 } };
+
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        bool has_seen_copy = false;
+
+        begin_world(seed);
+        run_active_active();
+        world.b.position.source_topic_id = id;
+        for (int64_t x = 0; x < world.a.end; x++) {
+            has_seen_copy |= world.a.is_copy[x];
+            world.b.deleted_n = 0;
+            assert_int_equal(is_loop(&id, true, x), world.a.is_copy[x] || !has_seen_copy);
+            assert_false(is_loop(&recreated, true, x));
+            world.b.deleted_n = world.b.chunks_n - 1;
+            assert_true(!world.a.is_copy[x] || (is_loop(&id, true, x) && is_loop(&recreated, false, x)));
         }
     }
 }
@@ -336,4 +390,5 @@ static void a_stopped_opposite_replicator_holds_the_offset(void **state)
 TEST_MAIN(TEST(one_way_equals_the_definition), TEST(unread_chunks_are_waited_for_in_both_directions),
           TEST(two_way_never_skips_a_record), TEST(nothing_repeats_if_producers_use_one_side_at_a_time),
           TEST(offsets_are_raised_to_the_log_starts), TEST(an_offset_before_the_copy_is_only_a_limit),
-          TEST(a_stopped_opposite_replicator_holds_the_offset))
+          TEST(a_stopped_opposite_replicator_holds_the_offset), TEST(the_lowest_twin_equals_the_definition),
+          TEST(only_a_copy_from_the_current_topic_is_a_loop))

@@ -3,47 +3,102 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "api/kafka/api_keys.h"
+#include "api/replicator/status.h"
+#include "common/json.h"
 #include "common/printable.h"
-#include "replicator/groups/digests.h"
+#include "replicator/groups/spans.h"
 
-enum { SAMPLE_OFFSETS = 100, FINDINGS_MAX = 50, FINDING_BYTES = 1200 };
+enum { FINDINGS_MAX = 50, SIMILAR_WARNINGS_MAX = 3, FINDING_BYTES = 1200 };
 
-struct comparison {
-    const struct replicated_partition *partition;
-    struct partition_runs runs;
-    struct digest_reader source, target;
-    int64_t source_end, target_end;
-    struct verification *result;
+/* Each text follows "The record at offset N of TOPIC-P at the SIDE". */
+static const struct {
+    enum cutover_risk risk;
+    const char *text;
+} faults[AUDIT_FAULTS] = {
+    [FAULT_UNCOPIED] = { RISK_MISSING_RECORDS, "was not copied." },
+    [FAULT_LEFT_OUT] = { RISK_MISSING_RECORDS,
+                         "was not copied, because its header says that it came from the target, but the "
+                         "check cannot verify that the target has it. The target topic may have been "
+                         "recreated, or the opposite replicator's state topic is deleted or hidden." },
+    [FAULT_UNSTARTED] = { RISK_MISSING_RECORDS,
+                          "precedes the offset where copying started, so the target lacks it. Only a "
+                          "replicator with --start earliest copies the existing records." },
+    [FAULT_EXPIRED] = { RISK_MISSING_RECORDS,
+                        "is missing at the target, which has already deleted its copy. Raise retention.bytes "
+                        "or retention.ms: copies can be larger than their originals." },
+    [FAULT_CUT_OFF] = { RISK_MISSING_RECORDS,
+                        "is missing at the target, whose log ends before its place." },
+    [FAULT_REMOVED] = { RISK_MISSING_RECORDS,
+                        "is missing at the target, where compaction has removed it." },
+    [FAULT_STALE_KEY] = { RISK_FOREIGN_RECORDS,
+                          "has a key that the source has deleted. The target has missed its tombstone." },
+    [FAULT_FOREIGN] = { RISK_FOREIGN_RECORDS,
+                        "was not written by this replicator, and the source does not have it." },
+    [FAULT_DUPLICATE] = { RISK_FOREIGN_RECORDS,
+                          "came from the source, but not through this replicator, so records can be there "
+                          "twice. Delete any second replicator." },
 };
 
-__attribute__((format(printf, 2, 3))) static void add_finding(struct verification *v, const char *format, ...)
+void verification_done(struct verification *v)
 {
+    json_decref(v->findings);
+    json_decref(v->warnings);
+}
+
+/* Returns how many warnings have had this format, including the new one. */
+static uintptr_t count_warning(struct verifier *v, const char *format)
+{
+    uintptr_t n = (uintptr_t)map_get_str(&v->warning_counts, str_of(format)) + 1;
+
+    map_set(&v->warning_counts, format, strlen(format), (void *)n);
+    return n;
+}
+
+void verify_report(struct verifier *v, int risk, const char *format, ...)
+{
+    static const char *const risks[RISKS] = { CUTOVER_RISK_NAMES };
+    bool is_accepted = risk < RISKS && v->round->settings->spec.cutover_accepts[risk];
+    bool is_finding = !is_accepted && risk != VERIFY_WARNING;
+    json_t *list = is_finding ? v->result.findings : v->result.warnings;
+    uintptr_t similar = is_finding ? 0 : count_warning(v, format);
     char text[FINDING_BYTES], clean[FINDING_BYTES + 1];
+    OWNED_BUF line = { 0 };
     va_list args;
 
-    if (v->findings_n++ >= FINDINGS_MAX)
+    v->result.findings_n += is_finding;
+    if (json_array_size(list) >= FINDINGS_MAX || similar > SIMILAR_WARNINGS_MAX)
         return;
     va_start(args, format);
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     printable_copy(str_of(text), FINDING_BYTES, clean);
-    json_array_append_new(v->findings, json_string(clean));
+    buf_printf(&line, "%s%s", is_accepted ? "Accepted: " : "", clean);
+    if (is_finding && risk < RISKS)
+        buf_printf(&line, " To switch anyway, use --accept %s.", risks[risk]);
+    if (similar == SIMILAR_WARNINGS_MAX)
+        buf_put_text(&line, " Further warnings of this kind are not listed.");
+    json_array_append_new(list, json_string(buf_text(&line)));
 }
 
-static void check_problems(const json_t *problems, struct verification *v)
+static void check_problems(struct verifier *v, const json_t *problems)
 {
     for (size_t i = 0; i < json_array_size(problems); i++) {
         const json_t *problem = json_array_get(problems, i);
-        struct str code = str_of(json_string_value(json_object_get(problem, "code")));
-        struct str message = str_of(json_string_value(json_object_get(problem, "message")));
+        const char *code = json_get_text_or_empty(problem, "code");
+        bool is_harmless = replicator_problem_find(code) == PROBLEM_CHANGE_WITHHELD;
 
-        add_finding(v, "%.*s: %.*s%s", STR_ARG(code), STR_ARG(message),
-                    json_object_get(problem, "token") ? " To accept the loss, resolve this problem." : "");
+        verify_report(v, is_harmless ? VERIFY_WARNING : VERIFY_FINDING, "%s: %s%s", code,
+                      json_get_text_or_empty(problem, "message"),
+                      json_object_get(problem, "token") && !is_harmless
+                          ? " To accept the loss, resolve this problem."
+                          : "");
     }
 }
 
-static void check_topics(const struct round *r, struct verification *v)
+static void check_unreplicated_topics(struct verifier *v)
 {
+    const struct round *r = v->round;
     const struct topology *t = r->resolver->topology;
     const struct kf_metadata_response *m = t->metadata[REPLICATOR_SOURCE];
     bool has_identical_names = r->settings->spec.has_identical_names;
@@ -52,204 +107,182 @@ static void check_topics(const struct round *r, struct verification *v)
         struct str name = m->topics[i].name;
 
         if (!name.n || m->topics[i].is_internal || replicator_topic_is_internal(name) ||
-            topology_find(t, name, 0) || !replicator_filter_selects(r->settings->topics, name) ||
+            topology_find(t, name, 0) || !round_checks_topic(r, name) ||
             (!has_identical_names &&
              replicator_topic_came_from(name, r->resolver->cluster_ids[REPLICATOR_TARGET])))
             continue;
-        add_finding(v, "Topic %.*s matches the topic filter, but is not replicated. %s", STR_ARG(name),
-                    r->settings->spec.detects_topics ? "Exclude it, or use another replicator for it."
-                                                     : "Exclude it, or turn on detectAndCopyNewTopics.");
+        if (replicator_filter_selects(r->settings->topics, name))
+            verify_report(v, VERIFY_FINDING, "Topic %.*s matches the topic filter, but is not replicated. %s",
+                          STR_ARG(name),
+                          r->settings->spec.detects_topics
+                              ? "Exclude it, or use another replicator for it."
+                              : "Exclude it, or turn on detectAndCopyNewTopics.");
+        else if (map_get_str(&r->checked_topics, name) || r->settings->cutover_topics)
+            verify_report(v, VERIFY_WARNING,
+                          "The switching clients use topic %.*s, which this replicator does not copy.",
+                          STR_ARG(name));
     }
     if (!t->topics_n)
-        add_finding(v, "No topic is replicated. Check the topic filter, and the permissions at the source.");
+        verify_report(v, VERIFY_FINDING,
+                      "No topic is replicated. Check the topic filter, and the permissions at the source.");
 }
 
-static err_t begin_comparison(const struct round *r, const struct replicated_partition *p,
-                              struct comparison *c, struct why *reterr)
+/* A misspelled name must not yield a check of nothing. */
+static void check_selection(struct verifier *v, const json_t *expressions, bool are_groups)
 {
-    const struct resolver *resolver = r->resolver;
-    err_t e;
-
-    c->partition = p;
-    c->source =
-        (struct digest_reader){ .address = topology_get_address(resolver->topology, p, REPLICATOR_SOURCE),
-                                .peer_cluster_id = resolver->cluster_ids[REPLICATOR_TARGET] };
-    c->target =
-        (struct digest_reader){ .address = topology_get_address(resolver->topology, p, REPLICATOR_TARGET),
-                                .peer_cluster_id = resolver->cluster_ids[REPLICATOR_SOURCE] };
-    c->source_end = p->sides[REPLICATOR_SOURCE].offsets[OFFSET_END];
-    c->target_end = p->sides[REPLICATOR_TARGET].offsets[OFFSET_STABLE];
-    e = resolver_get_runs(resolver, p, &c->runs, reterr);
-    if (!e && !round_may_continue(r))
-        return why(reterr, ERR_STALE, "this process is stopping");
-    if (!e && (c->target_end < 0 || p->sides[REPLICATOR_TARGET].offsets[OFFSET_END] < 0))
-        return why(reterr, ERR_AGAIN, "%.*s-%d is unavailable at the target", PARTITION_ARG(p));
-    return e;
-}
-
-static void end_comparison(struct comparison *c)
-{
-    digest_reader_done(&c->source);
-    digest_reader_done(&c->target);
-}
-
-/* Compares a source record with its counterpart. `*ret_fault` is empty if they agree, or if compaction has
- * removed the counterpart. */
-static err_t compare_record(struct comparison *c, const struct digest *original, struct why *ret_fault,
-                            struct why *reterr)
-{
-    int64_t offset, at;
-    struct digest copy;
-    err_t e = translate_record(&c->runs.directions, original->offset, &offset);
-
-    c->result->records_uncopied += e == ERR_NOT_FOUND && !original->is_from_peer;
-    if (e == ERR_NOT_FOUND)
-        return ERR_OK;
-    if (e)
-        return why(reterr, e, "the runs of %.*s-%d are not available", PARTITION_ARG(c->partition));
-    if (offset < c->runs.directions.target_start) {
-        if (!original->is_from_peer)
-            why_set_first(ret_fault, "the target has already deleted its copy at offset %lld. Check the "
-                                     "target topic's retention, and copy the topic again", (long long)offset);
-        return ERR_OK;
-    }
-    if (offset >= c->partition->sides[REPLICATOR_TARGET].offsets[OFFSET_END]) {
-        why_set_first(ret_fault, "the target's log ends before its copy at offset %lld. Copy the topic again",
-                      (long long)offset);
-        return ERR_OK;
-    }
-    if (offset >= c->target_end)
-        return why(reterr, ERR_AGAIN, "the copy of %.*s-%d has an open transaction from offset %lld",
-                   PARTITION_ARG(c->partition), (long long)c->target_end);
-    at = offset;
-    e = digest_reader_find(&c->target, &at, offset + 1, &copy, reterr);
-    if (e)
-        return e == ERR_NOT_FOUND ? ERR_OK : e;
-    c->result->records_compared++;
-    if (!copy.is_record)
-        why_set_first(ret_fault, "the target has no committed record at offset %lld. Copy the topic again",
-                      (long long)offset);
-    else if (digest_find_difference(original, &copy))
-        why_set_first(ret_fault, "its copy at offset %lld differs in its %s. Check the target topic's "
-                                 "configuration, and copy the topic again",
-                      (long long)offset, digest_find_difference(original, &copy));
-    return ERR_OK;
-}
-
-/* Compares the first `max` source records from `offset` on, until one is wrong. */
-static err_t compare_records(struct comparison *c, int64_t offset, int max, struct why *reterr)
-{
-    struct why fault = { "" };
-    struct digest original;
-    err_t e = ERR_OK;
-
-    for (int i = 0; !e && i < max; i++, offset++) {
-        e = digest_reader_find_record(&c->source, &offset, c->source_end, &original, reterr);
-        if (!e)
-            e = compare_record(c, &original, &fault, reterr);
-        if (fault.text[0]) {
-            add_finding(c->result, "The record at offset %lld of %.*s-%d is not the same at the target: %s.",
-                        (long long)offset, PARTITION_ARG(c->partition), fault.text);
-            break;
-        }
-    }
-    return e == ERR_NOT_FOUND ? ERR_OK : e;
-}
-
-static err_t compare_last_records(struct comparison *c, struct why *reterr)
-{
-    const struct directions *d = &c->runs.directions;
-    const struct position *position = d->forward.position;
-    int64_t from = position->open.source_end - SAMPLE_OFFSETS;
-
-    if (from < position->first_offset)
-        from = position->first_offset;
-    return compare_records(c, from < d->source_start ? d->source_start : from, SAMPLE_OFFSETS, reterr);
-}
-
-/* Offsets that differ are equivalent if no record lies between them. */
-static err_t compare_offsets(struct comparison *c, const struct placement *at, bool *ret_is_same,
-                             struct why *reterr)
-{
-    int64_t expected = at->resolution.translation.offset, start = c->runs.directions.target_start;
-    int64_t from = at->target < expected ? at->target : expected;
-    int64_t until = at->target < expected ? expected : at->target;
-    struct digest between;
-    err_t e = ERR_OK;
-
-    if (at->target >= start && until <= c->target_end)
-        e = digest_reader_find_record(&c->target, &from, until, &between, reterr);
-    *ret_is_same = at->target == expected || e == ERR_NOT_FOUND;
-    return e == ERR_NOT_FOUND ? ERR_OK : e;
-}
-
-static err_t compare_group(struct comparison *c, const struct placement *at, struct why *reterr)
-{
-    struct translation expected = at->resolution.translation;
-    bool is_same;
-    err_t e;
-
-    if (expected.accuracy == TRANSLATION_REPEATING || expected.accuracy == TRANSLATION_NOT_BACK) {
-        add_finding(c->result,
-                    "Group %.*s reads records of %.*s-%d that came from the target, and LEGACY does "
-                    "not translate their offsets. Use a replicator with ENHANCED, or exclude the "
-                    "group and set its offsets at the target.",
-                    STR_ARG(at->group->name), PARTITION_ARG(c->partition));
-        return ERR_OK;
-    }
-    if (expected.accuracy == TRANSLATION_UNCOPIED || expected.accuracy == TRANSLATION_HELD)
-        return ERR_OK; /* reported as a problem */
-    e = compare_offsets(c, at, &is_same, reterr);
-    if (e || is_same)
-        return e ? e : compare_records(c, at->resolution.source, 1, reterr);
-    if (at->target < 0)
-        add_finding(c->result, "Group %.*s has no offset for %.*s-%d at the target. %s",
-                    STR_ARG(at->group->name), PARTITION_ARG(c->partition),
-                    at->has_consumers ? "Stop its consumers there, so that the offset can be committed."
-                                      : "See the group's problem.");
-    else
-        add_finding(c->result,
-                    "Group %.*s would %s records of %.*s-%d: its offset at the target is %lld, but "
-                    "should be %lld. Stop its consumers there and delete that offset, or exclude "
-                    "the group if it has already moved.",
-                    STR_ARG(at->group->name), at->target < expected.offset ? "repeat" : "skip",
-                    PARTITION_ARG(c->partition), (long long)at->target, (long long)expected.offset);
-    return ERR_OK;
-}
-
-/* Compares a group's next record, or the partition's last records if `at` is NULL. */
-static err_t compare_partition(const struct round *r, const struct replicated_partition *p,
-                               const struct placement *at, struct verification *v, struct why *reterr)
-{
-    struct comparison c = { .result = v };
-    err_t e = begin_comparison(r, p, &c, reterr);
-
-    if (!e)
-        e = at ? compare_group(&c, at, reterr) : compare_last_records(&c, reterr);
-    end_comparison(&c);
-    return e;
-}
-
-err_t verify_clusters(const struct round *r, const json_t *problems, struct verification *ret,
-                      struct why *reterr)
-{
-    const struct placement *placements = (const struct placement *)r->placements.p;
+    const struct round *r = v->round;
     const struct topology *t = r->resolver->topology;
-    struct verification v = { .findings = json_array() };
+
+    for (size_t i = 0; i < json_array_size(expressions); i++) {
+        json_auto_t *one = json_pack("[O]", json_array_get(expressions, i));
+        struct replicator_filter *filter;
+        bool matches = false;
+
+        if (replicator_filter_new(one, NULL, &filter, NULL))
+            continue;
+        for (size_t k = 0; !matches && k < (are_groups ? r->selected.n : t->topics_n); k++)
+            matches = replicator_filter_selects(filter, are_groups ? r->selected.items[k].name
+                                                                   : t->topics[k].names[REPLICATOR_SOURCE]);
+        replicator_filter_free(filter);
+        if (!matches)
+            verify_report(v, VERIFY_FINDING,
+                          "The expression '%s' matches the whole name of no %s at the source.",
+                          json_string_value(json_array_get(one, 0)),
+                          are_groups ? "synchronized group" : "replicated topic");
+    }
+}
+
+/* Deleting the target topic is no remedy if the source's records came from there. */
+static const char *choose_remedy(const struct verifier *v, const struct directions *d, const struct audit *a)
+{
+    bool has_originals = v->round->settings->spec.is_way_back || a->faults[FAULT_LEFT_OUT] >= 0;
+
+    for (size_t i = 0; i < d->reverse_n; i++)
+        has_originals |= d->reverse[i].position->open.target_end > 0;
+    return has_originals ? ""
+                         : " If the target topic holds nothing else that you need, delete it, and resolve "
+                           "the resulting problem to copy it again.";
+}
+
+static void check_topic(struct verifier *v, const struct replicated_topic *topic, const char *remedy)
+{
+    const struct kf_metadata_response_metadata_response_topic *target =
+        topology_describe(v->round->resolver->topology, REPLICATOR_TARGET, topic->names[REPLICATOR_TARGET]);
+    struct str name = topic->names[REPLICATOR_SOURCE];
+
+    if (target->partitions_n != topic->partitions_n)
+        verify_report(v, RISK_PARTITIONS,
+                      "Topic %.*s has %d partitions at the source and %d at the target, so keys would change "
+                      "their partitions.%s",
+                      STR_ARG(name), topic->partitions_n, target->partitions_n, remedy);
+    if (topic->logs[REPLICATOR_TARGET].is_compacted && !topic->logs[REPLICATOR_SOURCE].is_compacted)
+        verify_report(v, RISK_MISSING_RECORDS,
+                      "Topic %.*s is compacted only at the target, which removes records that consumers have "
+                      "not read.%s",
+                      STR_ARG(name), remedy);
+}
+
+static void report_faults(struct verifier *v, const struct replicated_partition *p, const struct audit *a,
+                          const struct directions *d)
+{
+    const struct position *position = d->forward.position;
+    const char *remedy = choose_remedy(v, d, a);
+
+    if (a->faults[FAULT_DIFFERENT] >= 0)
+        verify_report(v, RISK_MISSING_RECORDS,
+                      "The record at offset %lld of %.*s-%d is not the same at the target: it differs in its "
+                      "%s. One side's topic was recreated, or has lost records.%s",
+                      (long long)a->faults[FAULT_DIFFERENT], PARTITION_ARG(p), a->difference, remedy);
+    for (int i = FAULT_DIFFERENT + 1; i < AUDIT_FAULTS; i++) {
+        /* The starting position was chosen, but a compacted topic is a table that needs all of its keys. */
+        bool is_chosen = i == FAULT_UNSTARTED &&
+                         (position->lineage || !p->topic->logs[REPLICATOR_SOURCE].is_compacted);
+
+        if (a->faults[i] >= 0)
+            verify_report(v, is_chosen ? VERIFY_WARNING : (int)faults[i].risk,
+                          "The record at offset %lld of %.*s-%d at the %s %s%s", (long long)a->faults[i],
+                          PARTITION_ARG(p), i < FAULT_STALE_KEY ? "source" : "target", faults[i].text,
+                          i == FAULT_UNSTARTED ? "" : remedy);
+    }
+}
+
+static err_t check_partition(struct verifier *v, const struct replicated_partition *p, struct why *reterr)
+{
+    struct audit *a = auditor_find(v->auditor, p);
+    struct partition_runs runs;
+    const struct directions *d = &runs.directions;
+    struct offset_range forgotten;
+    struct span first;
+
+    if (!a || resolver_get_runs(v->round->resolver, p, &runs, NULL) ||
+        span_find(d, MAPPING_FORWARD, REPLICATOR_TARGET, d->target_start, &first) ||
+        span_find_forgotten(d, REPLICATOR_TARGET, &forgotten))
+        return why(reterr, ERR_AGAIN, "the runs of %.*s-%d are not available", PARTITION_ARG(p));
+    if (!p->index)
+        check_topic(v, p->topic, choose_remedy(v, d, a));
+    if (settings_switches_topic(v->round->settings, p->topic->names[REPLICATOR_SOURCE]))
+        audit_judge_keys(a);
+    report_faults(v, p, a, d);
+    v->result.records_compared += v->auditor->mode == AUDIT_FULL ? a->compared : a->sampled;
+    v->result.has_skipped |= a->skipped > 0;
+    if (first.at[REPLICATOR_SOURCE] < d->source_start || d->target_start < forgotten.to)
+        verify_report(v, VERIFY_WARNING,
+                      "The target still has records of %.*s-%d that the source has deleted. Only a consumer "
+                      "that starts at the beginning reads them.",
+                      PARTITION_ARG(p));
+    if (a->has_new_timestamps)
+        verify_report(v, VERIFY_WARNING,
+                      "Copies in %.*s-%d have new timestamps, because the target topic has LogAppendTime.",
+                      PARTITION_ARG(p));
+    if (a->has_too_many_keys)
+        verify_report(v, VERIFY_WARNING,
+                      "The check cannot verify every deleted key of %.*s-%d until both sides have compacted "
+                      "it equally far.",
+                      PARTITION_ARG(p));
+    return ERR_OK;
+}
+
+static err_t check_release(struct verifier *v, enum replicator_side side, struct why *reterr)
+{
+    const struct topology *t = v->round->resolver->topology;
+    int16_t version = kf_cluster_version(t->sessions[side], KF_ANY_BROKER, KF_API_OFFSET_FETCH);
+    const char *name = side == REPLICATOR_SOURCE ? "source" : "target";
+
+    if (version < 0)
+        return why(reterr, ERR_AGAIN, "the %s is unavailable", name);
+    if (version < FIRST_VERSION_WITH_STABLE_OFFSETS && v->round->groups)
+        verify_report(v, RISK_GROUP_OFFSETS,
+                      "The check cannot verify that no transaction is committing offsets, because the %s has "
+                      "an older protocol than Apache Kafka 2.5.",
+                      name);
+    if (t->topics_n && uuid_is_zero(&t->topics[0].ids[side]) && v->auditor->mode != AUDIT_FULL)
+        verify_report(v, VERIFY_WARNING,
+                      "The %s has no topic IDs, so only samples of the records show that no topic was "
+                      "recreated. --full compares all of them.",
+                      name);
+    return ERR_OK;
+}
+
+err_t verify_clusters(const struct round *r, const struct auditor *auditor, const json_t *problems,
+                      struct verification *ret, struct why *reterr)
+{
+    struct verifier v = { r, auditor, .result = { .findings = json_array(), .warnings = json_array() } };
     err_t e = ERR_OK;
 
-    check_problems(problems, &v);
-    check_topics(r, &v);
-    for (const struct replicated_partition *p = NULL; !e && (p = topology_next(t, p));)
-        e = compare_partition(r, p, NULL, &v, reterr);
-    for (size_t i = 0; !e && i < r->placements.n / sizeof(*placements); i++)
-        if (placements[i].has_moved)
-            why_set_first(&v.moved, "%.*s", STR_ARG(placements[i].group->name));
-        else
-            e = compare_partition(r, placements[i].partition, &placements[i], &v, reterr);
+    check_problems(&v, problems);
+    check_selection(&v, r->settings->spec.cutover_topics, false);
+    check_selection(&v, r->settings->spec.cutover_groups, true);
+    check_unreplicated_topics(&v);
+    for (const struct replicated_partition *p = NULL; !e && (p = round_next_checked(r, p));)
+        e = check_partition(&v, p, reterr);
+    for (enum replicator_side side = 0; !e && side < REPLICATOR_SIDES; side++)
+        e = check_release(&v, side, reterr);
+    if (!e)
+        e = verify_groups(&v, reterr);
+    map_done(&v.warning_counts);
     if (e)
-        json_decref(v.findings);
+        verification_done(&v.result);
     else
-        *ret = v;
+        *ret = v.result;
     return e;
 }

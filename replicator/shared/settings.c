@@ -27,6 +27,12 @@ static err_t derive_all(struct settings *s, struct why *reterr)
         return why(reterr, ERR_INVALID, "topicReplication: %s", reason.text);
     if (replicator_filter_new(spec->groups_included, spec->groups_excluded, &s->groups, &reason))
         return why(reterr, ERR_INVALID, "consumerGroupReplication: %s", reason.text);
+    if (spec->cutover_topics &&
+        replicator_filter_new(spec->cutover_topics, NULL, &s->cutover_topics, &reason))
+        return why(reterr, ERR_INVALID, "cutover.topics: %s", reason.text);
+    if (spec->cutover_groups &&
+        replicator_filter_new(spec->cutover_groups, NULL, &s->cutover_groups, &reason))
+        return why(reterr, ERR_INVALID, "cutover.groups: %s", reason.text);
     s->state_topic = mem_printf(REPLICATOR_STATE_TOPIC_PREFIX "%s", spec->id);
     if (derive_side(s, REPLICATOR_SOURCE, reterr))
         return ERR_INVALID;
@@ -63,10 +69,17 @@ struct settings *settings_free(struct settings *s)
     }
     replicator_filter_free(s->topics);
     replicator_filter_free(s->groups);
+    replicator_filter_free(s->cutover_topics);
+    replicator_filter_free(s->cutover_groups);
     mem_free(s->state_topic);
     json_decref(s->document);
     mem_free(s);
     return NULL;
+}
+
+bool settings_switches_topic(const struct settings *s, struct str topic)
+{
+    return s->cutover_topics ? replicator_filter_selects(s->cutover_topics, topic) : !s->cutover_groups;
 }
 
 static bool is_same_cluster(const struct replicator_cluster *a, const struct replicator_cluster *b)

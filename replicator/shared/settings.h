@@ -20,6 +20,7 @@ struct settings {
     struct replicator_spec spec;
     struct side_settings sides[REPLICATOR_SIDES];
     struct replicator_filter *topics, *groups;
+    struct replicator_filter *cutover_topics, *cutover_groups; /* NULL: absent */
     char *state_topic;
 };
 
@@ -29,6 +30,9 @@ err_t settings_new(json_t *document, struct settings **ret, struct why *reterr);
 struct settings *settings_ref(struct settings *s);
 /* Drops a reference. NULL is fine; returns NULL. */
 struct settings *settings_free(struct settings *s);
+
+/* Whether the cutover includes the producers of the source topic. */
+bool settings_switches_topic(const struct settings *s, struct str topic);
 
 /* Points a thread's clients of the two clusters at `s`, which must outlive their use. `previous` is what they
  * used so far, or NULL to create them. A client keeps its connections unless its cluster has changed. */

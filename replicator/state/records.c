@@ -1,6 +1,7 @@
 #include "replicator/state/records.h"
 
 #include "common/limits.h"
+#include "common/mem.h"
 
 enum { STATE_VERSION = 1 };
 
@@ -86,4 +87,47 @@ err_t position_decode(struct slice bytes, struct position *ret)
         ret->lost_offsets < 0)
         return ERR_CORRUPT;
     return ERR_OK;
+}
+
+void position_encode_header(const struct position *p, struct buf *out)
+{
+    const struct position_history *h = &p->history;
+    const int64_t numbers[] = { h->earlier_end,     h->first_copy,    h->intruded.from,
+                                h->intruded.to,     h->left_out.from, h->left_out.to,
+                                h->skipped_offsets, h->caught_up_ms,  h->tombstones_missed_end };
+    OWNED_BUF value = { 0 };
+
+    buf_put(&value, h->earlier_topic_id.b, sizeof(h->earlier_topic_id.b));
+    for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
+        buf_put_varlong(&value, numbers[i]);
+    buf_put_varint(out, 1);
+    buf_put_u8(out, 'h');
+    buf_put_varint(out, (int32_t)value.n);
+    buf_put(out, value.p, value.n);
+}
+
+err_t position_decode_record(const struct kf_record *record, struct position *ret)
+{
+    struct position_history *h = &ret->history;
+    int64_t *numbers[] = { &h->earlier_end,     &h->first_copy,    &h->intruded.from,
+                           &h->intruded.to,     &h->left_out.from, &h->left_out.to,
+                           &h->skipped_offsets, &h->caught_up_ms,  &h->tombstones_missed_end };
+    struct cursor in = record->headers;
+    struct kf_record_header header;
+
+    if (position_decode(record->value, ret))
+        return ERR_CORRUPT;
+    *h = (struct position_history){ .intruded = { 0, ret->open.target_end },
+                                    .left_out = { 0, ret->open.source_to },
+                                    .caught_up_ms = max_i64(record->timestamp, 0) };
+    if (!kf_record_header_next(&in, &header) || !str_is(header.key, "h"))
+        return ERR_OK;
+    in = cursor_over(header.value);
+    h->earlier_topic_id = read_uuid(&in);
+    for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
+        *numbers[i] = cursor_varlong(&in);
+        if (*numbers[i] < 0)
+            return ERR_CORRUPT;
+    }
+    return cursor_bad(&in) ? ERR_CORRUPT : ERR_OK;
 }

@@ -16,6 +16,7 @@
 #ifndef KLAMM_REPLICATOR_STATE_RECORDS_H
 #define KLAMM_REPLICATOR_STATE_RECORDS_H
 
+#include "api/kafka/batch.h"
 #include "common/err.h"
 #include "common/uuid.h"
 #include "replicator/state/runs.h"
@@ -32,6 +33,20 @@ struct state_key {
     int64_t source_from;
 };
 
+/* Stored as the first header of a position's record, where release 0.3.0 ignores it: an opposite replicator
+ * can belong to an installation that has not been upgraded. Later releases may append members. */
+struct position_history {
+    /* The copies before this target offset came from a source topic that has been deleted since. */
+    struct uuid earlier_topic_id;
+    int64_t earlier_end;
+    int64_t first_copy;            /* no copy in any lineage precedes this target offset */
+    struct offset_range intruded;  /* at the target; outside it, a single offset after a run is a marker */
+    struct offset_range left_out;  /* at the source; outside it, every record that was read is in a run */
+    int64_t skipped_offsets;       /* by resolutions in this lineage */
+    int64_t caught_up_ms;          /* wall clock; all that the source had at that time has been read */
+    int64_t tombstones_missed_end; /* the source may have removed unread tombstones before it; 0: no */
+};
+
 struct position {
     struct uuid source_topic_id, target_topic_id; /* zero: unknown */
     /* Grows when copying continues after a topic was recreated or truncated. Chunks of an earlier lineage
@@ -42,7 +57,14 @@ struct position {
     /* Offsets that the source deleted before they were read, until an operator accepts the loss. */
     int64_t lost_offsets, lost_until;
     struct chunk open; /* its `source_to` is the next source offset to read */
+    struct position_history history;
 };
+
+/* An unknown id matches any other. */
+static inline bool topic_ids_match(const struct uuid *a, const struct uuid *b)
+{
+    return uuid_is_zero(a) || uuid_is_zero(b) || uuid_eq(a, b);
+}
 
 void state_key_encode(const struct state_key *key, struct buf *out);
 /* `ret->topic` points into `bytes`. ERR_UNSUPPORTED for a later version or an unknown kind; ERR_CORRUPT. */
@@ -51,5 +73,10 @@ err_t state_key_decode(struct slice bytes, struct state_key *ret);
 void position_encode(const struct position *p, struct buf *out);
 /* ERR_CORRUPT. The value of a chunk is read by chunk_decode. */
 err_t position_decode(struct slice bytes, struct position *ret);
+
+/* Appends the history as one record header in Kafka's format. */
+void position_encode_header(const struct position *p, struct buf *out);
+/* Reads the value and the history. A record without one gets a history that assumes nothing. ERR_CORRUPT. */
+err_t position_decode_record(const struct kf_record *record, struct position *ret);
 
 #endif

@@ -19,6 +19,32 @@ struct run {
     int64_t source, target, length;
 };
 
+/* Offsets from `from` to before `to`. The zero struct is empty. */
+struct offset_range {
+    int64_t from, to;
+};
+
+static inline int64_t min_i64(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static inline int64_t max_i64(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* Extends the range over offsets that follow it. */
+static inline void range_extend(struct offset_range *r, int64_t from, int64_t to)
+{
+    *r = (struct offset_range){ r->to ? r->from : from, to };
+}
+
+static inline bool range_overlaps(struct offset_range r, int64_t from, int64_t to)
+{
+    return from < r.to && r.from < to;
+}
+
 struct chunk {
     int64_t source_from, source_to; /* the range, without its end */
     int64_t target_from; /* follows the last record that was copied before the chunk; 0 if there is none */

@@ -14,6 +14,10 @@ static void check_position(struct slice input)
 
     if (position_decode(input, &position))
         return;
+    (void)position_decode_record(
+        &(struct kf_record){ .value = input,
+                             .headers = cursor_over(slice_make(position.open.bytes, position.open.n)) },
+        &again);
     position_encode(&position, &out);
     MUST(position_decode(buf_slice(&out), &again) == ERR_OK);
     INVARIANT(again.open.source_end == position.open.source_end &&
@@ -46,6 +50,8 @@ static void check_rebuild(struct slice input)
     if (kf_batch_parse(input, &batch))
         return;
     r.codec = (enum kf_codec)(batch.crc % KF_CODECS);
+    r.keeps_codec = batch.crc >> 21 & 1;
+    r.verdict = (enum record_origin)((batch.crc >> 22) % 3);
     r.message_bytes_max = batch.crc >> 8 & 1023;
     r.origin = slice_make(batch.crc >> 20 & 1 ? "origin" : NULL, batch.crc >> 20 & 1 ? 6 : 0);
     list_init(&batches);

@@ -33,10 +33,13 @@ static bool read_committed(struct reader *r)
     return true;
 }
 
-static bool is_left_out(const struct world *w, const struct kf_record *record)
+static bool is_left_out(const struct world *w, const struct reader *source)
 {
+    const struct kf_record *record = &source->record;
+    bool is_republished = !(source->log->batches[source->at - 1].batch.attributes & KF_ATTR_TRANSACTIONAL);
+
     return !record->key.p || record->value.n > w->clusters[REPLICATOR_TARGET].message_bytes_max ||
-           (w->has_identical_names && record->headers_n);
+           (w->has_identical_names && record->headers_n && !is_republished);
 }
 
 /* Returns the number of records that are missing because the source deleted them, or -1 if the target is
@@ -51,7 +54,7 @@ static int64_t compare_logs(struct world *w, int topic, int partition)
     while (read_committed(&source)) {
         const struct kf_record *a = &source.record, *b = &target.record;
 
-        if (is_left_out(w, a))
+        if (is_left_out(w, &source))
             continue;
         if (has_copy && b->timestamp == a->offset) {
             SIM_CHECK(&w->sim,

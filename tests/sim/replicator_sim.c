@@ -3,6 +3,7 @@
 
 #include "api/replicator/status.h"
 #include "common/invariant.h"
+#include "common/json.h"
 #include "tests/sim/replicator_world.h"
 
 enum { MESSAGE_BYTES_MAX = 1500, FAULTY_MS = 60000, SETTLE_MS = 600000, TICK_MS = 20, SOURCE_PRODUCERS = 3 };
@@ -97,6 +98,18 @@ static void inject_fault(struct world *w)
     }
 }
 
+/* The transactional producers stand for an opposite replicator, and the other one republishes records. */
+static void answer_questions(struct process *p, json_t *questions)
+{
+    const char *key;
+    json_t *q;
+
+    json_object_foreach (questions, key, q)
+        json_object_update_new(q, json_pack("{s:b, s:I}", "isLoop", json_get_bool(q, "isTransactional"),
+                                            "until", json_get_int(q, "offset") + 2000));
+    copier_set_origins(p->copier, questions);
+}
+
 /* The operator skips the records that the target cannot take. No other problem may need a resolution. */
 static void resolve_problems(struct world *w, struct process *p)
 {
@@ -117,6 +130,7 @@ static void resolve_problems(struct world *w, struct process *p)
                           (kind != PROBLEM_STATE_UNUSABLE && !json_object_get(problem, "token")),
                       "false problem: %s", message);
     }
+    answer_questions(p, json_object_get(report, "origins"));
     totals.resolutions += (long long)json_array_size(tokens);
     if (json_array_size(tokens)) {
         json_object_set(w->spec, "resolutions", tokens);
@@ -200,6 +214,7 @@ static void create_world(struct world *w)
                         sim_chance(&w->sim, 300) ? "SNAPPY" : "NONE", "topicReplication", "topicsToReplicate",
                         ".*", "startingPosition", "type", "EARLIEST", "topicNameConfiguration", "type",
                         w->has_identical_names ? "IDENTICAL" : "PREFIXED_WITH_SOURCE_CLUSTER_ALIAS");
+    json_object_set_new(w->spec, "keepSourceCompression", json_boolean(w->loss_per_mille % 2));
     for (int i = 0; i < WORLD_PROCESSES; i++)
         w->processes[i].world = w;
 }

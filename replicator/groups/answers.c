@@ -1,0 +1,124 @@
+#include "replicator/groups/answers.h"
+
+#include "common/json.h"
+#include "replicator/groups/spans.h"
+
+void answers_done(struct answers *a)
+{
+    json_decref(a->origins);
+    json_decref(a->own_records);
+    json_decref(a->inquiries);
+    auditor_done(&a->auditor);
+}
+
+static err_t judge_origin(const struct round *r, const json_t *question, struct origin_verdict *ret)
+{
+    const struct resolver *resolver = r->resolver;
+    struct str topic = json_get_str(question, "topic");
+    const struct replicated_partition *p =
+        topology_find(resolver->topology, topic, (int32_t)json_get_int(question, "partition"));
+    struct mapping opposites[OPPOSITES_MAX], own;
+    size_t n = 0;
+
+    if (!p || !topology_describe(resolver->topology, REPLICATOR_TARGET, topic) ||
+        !ledger_get_mapping(resolver->own, topic, p->index, &own) ||
+        own.position->lineage != json_get_int(question, "lineage"))
+        return ERR_AGAIN;
+    for (size_t i = 0; i < resolver->opposites.n; i++)
+        n += ledger_get_mapping(resolver->opposites.items[i], topic, p->index, &opposites[n]) &&
+             topic_ids_match(&opposites[n].position->target_topic_id, &p->topic->ids[REPLICATOR_SOURCE]);
+    /* A replicator writes only in transactions. Without one, another tool can have carried the header here. */
+    if (!json_get_bool(question, "isTransactional")) {
+        *ret = (struct origin_verdict){ !n, n > 0, INT64_MAX };
+        return ERR_OK;
+    }
+    /* A way back restores a topic only after an operator has resolved its recreation. */
+    return span_judge_origin(opposites, n, &p->topic->ids[REPLICATOR_TARGET],
+                             !r->settings->spec.is_way_back || own.position->lineage,
+                             json_get_int(question, "offset"), ret);
+}
+
+void answers_judge_origins(struct answers *a, const struct round *r, json_t *questions, bool has_runs)
+{
+    json_t *answers = json_object(), *question;
+    const char *key;
+
+    json_object_foreach (questions, key, question) {
+        struct origin_verdict v = { json_get_bool(question, "isTransactional"), false, INT64_MAX };
+
+        if (!has_runs || !judge_origin(r, question, &v))
+            json_object_set_new(answers, key,
+                                json_pack("{s:b, s:b, s:I}", "isLoop", v.is_loop, "isCertain", v.is_certain,
+                                          "until", (json_int_t)v.until));
+    }
+    json_decref(a->origins);
+    a->origins = answers;
+}
+
+/* Returns NULL while the answer is unknown. */
+static json_t *conclude_inquiry(const struct answers *a, const struct round *r, struct str name)
+{
+    const struct topology *t = r->resolver->topology;
+    const struct replicated_partition *p = topology_find(t, name, 0);
+    const struct kf_metadata_response_metadata_response_topic *target =
+        p ? topology_describe(t, REPLICATOR_TARGET, p->topic->names[REPLICATOR_TARGET]) : NULL;
+    bool is_complete = true;
+
+    if (!target || target->error_code)
+        return NULL;
+    /* The surplus partitions are not the replicator's. */
+    if (target->partitions_n > p->topic->partitions_n)
+        return json_true();
+    for (int32_t i = 0; i < target->partitions_n; i++) {
+        const struct audit *audit = auditor_find(&a->auditor, &p[i]);
+        const int64_t *offsets = p[i].sides[REPLICATOR_TARGET].offsets;
+        struct mapping m;
+
+        if (offsets[OFFSET_END] >= 0 && offsets[OFFSET_END] == offsets[OFFSET_START])
+            continue;
+        if (audit && audit_find_foreign(audit) >= 0)
+            return json_true();
+        /* Nothing has been copied to a recreated topic. */
+        if (offsets[OFFSET_END] > 0 && ledger_get_mapping(r->resolver->own, name, i, &m) &&
+            !topic_ids_match(&m.position->target_topic_id, &target->topic_id))
+            return json_true();
+        is_complete &= audit != NULL;
+    }
+    return is_complete ? json_false() : NULL;
+}
+
+bool answers_find_own_records(struct answers *a, struct round *r, struct topology *t, json_t *inquiries)
+{
+    json_t *answers = json_object(), *id;
+    struct map open = { 0 };
+    const char *topic;
+    err_t e = ERR_OK;
+
+    json_object_foreach (inquiries, topic, id) {
+        json_t *known = json_object_get(a->own_records, topic);
+
+        if (json_equal(json_object_get(known, "id"), id))
+            json_object_set(answers, topic, known);
+        else
+            map_set(&open, topic, strlen(topic), id);
+    }
+    if (!json_equal(inquiries, a->inquiries))
+        auditor_begin_pass(&a->auditor, true);
+    json_decref(a->inquiries);
+    a->inquiries = json_incref(inquiries);
+    a->auditor.mode = AUDIT_OWN_RECORDS;
+    if (open.n)
+        e = auditor_run(&a->auditor, r, t, &open, true, NULL);
+    else
+        auditor_done(&a->auditor);
+    json_object_foreach (inquiries, topic, id) {
+        json_t *found = map_get_str(&open, str_of(topic)) ? conclude_inquiry(a, r, str_of(topic)) : NULL;
+
+        if (found)
+            json_object_set_new(answers, topic, json_pack("{s:O, s:o}", "id", id, "found", found));
+    }
+    map_done(&open);
+    json_decref(a->own_records);
+    a->own_records = answers;
+    return e == ERR_BUSY;
+}

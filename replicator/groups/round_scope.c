@@ -1,0 +1,40 @@
+/* The clients that a cutover includes, and the record of the groups that have passed one. */
+#include "replicator/groups/round.h"
+
+err_t round_release_groups(const struct round *r, struct why *reterr)
+{
+    OWNED_RECORDS records = { 0 };
+
+    for (size_t i = 0; i < r->selected.n; i++)
+        if (map_get_str(&r->switching, r->selected.items[i].name))
+            notes_put_release(&records, r->selected.items[i].name, true);
+    return ledger_append(r->resolver->own, STATE_GROUPS, &records, reterr);
+}
+
+bool round_was_released_there(const struct round *r, struct note_key key)
+{
+    struct partition_runs runs;
+
+    if (resolver_get_runs(r->resolver, topology_find(r->resolver->topology, key.topic, key.partition), &runs,
+                          NULL))
+        return false;
+    for (size_t i = 0; i < runs.directions.reverse_n; i++)
+        if (notes_is_released(&((const struct ledger *)runs.reverse[i].ctx)->notes, key.group))
+            return true;
+    return false;
+}
+
+bool round_checks_topic(const struct round *r, struct str topic)
+{
+    return map_get_str(&r->checked_topics, topic) || settings_switches_topic(r->settings, topic);
+}
+
+const struct replicated_partition *round_next_checked(const struct round *r,
+                                                      const struct replicated_partition *previous)
+{
+    const struct replicated_partition *p = topology_next(r->resolver->topology, previous);
+
+    while (p && !map_get_str(&r->checked_topics, p->topic->names[REPLICATOR_SOURCE]))
+        p = topology_next(r->resolver->topology, p);
+    return p;
+}
