@@ -10,8 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "api/kafka/dialer.h"
-#include "api/kafka/errors.h"
+#include "api/kafka/channel_internal.h"
 #include "api/kafka/fields.h"
 #include "api/kafka/frame.h"
 #include "api/kafka/negotiate.h"
@@ -33,38 +32,6 @@ struct call {
     int64_t deadline_ms; /* 0: none */
     kf_done_fn done;     /* NULL: cancelled */
     void *ctx;
-};
-
-struct kf_channel {
-    struct kf_channel_options o;
-    char *client_id;
-    struct dialer dialer;
-    int64_t connect_deadline_ms;
-    struct loop_watch watch;
-    SSL *tls;                /* NULL: plain text */
-    struct sasl_client *login; /* NULL: nobody asks who we are */
-    struct loop_timer over;    /* the login ends */
-    struct loop_timer timer; /* connect, then the earliest deadline */
-    struct kf_security *trust; /* NULL: the peer is checked only in the handshake */
-    uint64_t trust_edition;
-    struct loop_timer trust_timer;
-    struct loop_task flush;
-    bool dialled;            /* the socket is connected */
-    bool connected, up, failed, *freed; /* freed: told when a callback frees the channel */
-    int32_t next_correlation_id;
-    struct list calls;
-    struct output out;
-    struct buf in;
-    struct stream *stream;         /* NULL: the socket is served inline */
-    struct stream_usage usage;
-    struct stream_input *inputs;   /* from the thread and not yet processed; they precede `in` */
-    struct stream_input *shared;   /* the one being processed */
-    bool is_returning;             /* recalled, and its input has not been looked at since */
-    bool stays_inline, has_ended;
-    bool has_served; /* a call of the owner was answered */
-    struct arena node_arena;
-    struct buf node_bytes;
-    struct kf_api_versions_response node;
 };
 
 static void fail(struct kf_channel *c, err_t e, const char *reason);
@@ -358,83 +325,23 @@ static err_t queue(struct kf_channel *c, const struct kf_call *call, int16_t ver
     return ERR_OK;
 }
 
-static void login_over(struct loop_timer *t)
+void kf_channel_queue_setup(struct kf_channel *c, const struct kf_call *call, int16_t version)
 {
-    fail(container_of(t, struct kf_channel, over), ERR_CLOSED,
-         "closed the connection because its SASL session is about to expire; the next connection "
-         "authenticates again");
+    MUST(queue(c, call, version, NULL) == ERR_OK);
+    if (c->node.api_keys) /* until then, the timeout of the connection attempt applies */
+        arm(c);
 }
 
-static void is_up(struct kf_channel *c)
+void kf_channel_end_setup(struct kf_channel *c, err_t e, const char *reason)
 {
-    int64_t ms = c->login ? sasl_client_lifetime_ms(c->login) : 0;
-
-    if (ms) /* well before the node would say so */
-        loop_timer_in(c->o.loop, &c->over, ms - ms / 8);
+    if (e) {
+        fail(c, e, reason);
+        return;
+    }
     c->up = true;
     arm(c);
     if (c->o.up)
         c->o.up(c->o.ctx);
-}
-
-static void log_in(struct kf_channel *c);
-
-static void on_login(void *ctx, err_t e, const void *msg, int16_t version)
-{
-    struct kf_channel *c = ctx;
-    struct why reason = { "" };
-
-    (void)version;
-    if (e)
-        return; /* the channel fails anyway */
-    e = sasl_client_answer(c->login, msg, &reason);
-    if (e)
-        fail(c, ERR_UNAUTHENTICATED, reason.text);
-    else
-        log_in(c);
-}
-
-static void log_in(struct kf_channel *c)
-{
-    struct kf_call call = { .timeout_ms = c->o.connect_timeout_ms, .done = on_login, .ctx = c };
-
-    if (c->login && sasl_client_request(c->login, &call.api_key, &call.msg))
-        MUST(queue(c, &call, SASL_CLIENT_VERSION, NULL) == ERR_OK);
-    else
-        is_up(c);
-}
-
-static void ask_versions(struct kf_channel *c, int16_t version);
-
-static void on_versions(void *ctx, err_t e, const void *msg, int16_t version)
-{
-    struct kf_channel *c = ctx;
-    const struct kf_api_versions_response *r = msg;
-
-    if (e)
-        return; /* the channel fails anyway */
-    if (r->error_code == KF_ERR_UNSUPPORTED_VERSION && version > 0) {
-        ask_versions(c, 0);
-        return;
-    }
-    if (r->error_code) {
-        fail(c, ERR_UNSUPPORTED, kf_error_name(r->error_code));
-        return;
-    }
-    c->node = *r; /* its arrays live in node_arena: see on_frame */
-    log_in(c);
-}
-
-static void ask_versions(struct kf_channel *c, int16_t version)
-{
-    struct kf_api_versions_request r;
-    struct kf_call call = { .api_key = KF_API_API_VERSIONS, .msg = &r, .done = on_versions, .ctx = c };
-
-    kf_init(&kf_api_versions_request_schema, &r);
-    r.client_software_name = str_of("klamm");
-    r.client_software_version = str_of("1");
-    call.timeout_ms = c->o.connect_timeout_ms;
-    MUST(queue(c, &call, version, NULL) == ERR_OK);
 }
 
 /* A node that does not know our version answers in version 0. */
@@ -615,7 +522,7 @@ static void begin_talk(struct kf_channel *c)
     c->connected = true;
     if (c->trust)
         loop_timer_in(c->o.loop, &c->trust_timer, TRUST_CHECK_MS);
-    ask_versions(c, kf_api(KF_API_API_VERSIONS)->max);
+    kf_channel_begin_setup(c);
     want(c, EPOLLIN);
 }
 
@@ -702,7 +609,6 @@ err_t kf_channel_new(const struct kf_channel_options *o, struct kf_channel **ret
     c->o.host = NULL; /* borrowed for the call alone */
     c->login = kf_security_login(c->o.security);
     sasl_client_set_host(c->login, o->host);
-    c->over.fire = login_over;
     c->trust = c->tls ? kf_security_watch(c->o.security) : NULL;
     c->trust_timer.fire = check_idle_trust;
     c->o.security = NULL;
@@ -809,6 +715,6 @@ bool kf_channel_has_undelivered(const struct kf_channel *c)
 void kf_channel_cancel(struct kf_channel *c, const void *ctx)
 {
     list_each_item (call, &c->calls, struct call, node)
-        if (call->ctx == ctx && call->done != on_versions)
+        if (call->ctx == ctx && ctx != c)
             call->done = NULL;
 }

@@ -9,6 +9,7 @@
 #include "api/kafka/msg/sasl_authenticate.h"
 #include "api/kafka/msg/sasl_handshake.h"
 #include "api/kafka/sasl_client_iam.h"
+#include "api/kafka/sasl_client_oauth.h"
 #include "api/kafka/scram.h"
 #include "common/base64.h"
 #include "common/clock.h"
@@ -18,6 +19,7 @@ struct sasl_login {
     atomic_uint refs;
     char *mechanism, *user, *password;
     char *region, *session_token; /* with IAM, where the user and the password are an access key */
+    struct sasl_tokens *tokens;   /* with OAUTHBEARER */
     void (*failed)(const char *ctx, const char *reason);
     const char *ctx;
     pthread_mutex_t
@@ -35,7 +37,7 @@ struct sasl_client {
     enum step step;
     struct kf_sasl_handshake_request handshake;
     struct kf_sasl_authenticate_request authenticate;
-    struct buf token, bare; /* `bare`: what SCRAM signs */
+    struct buf token, bare; /* `bare`: what SCRAM signs, or the OAuth token */
     struct scram_key server_signature;
     char nonce[SCRAM_NONCE_N];
     int64_t lifetime_ms;
@@ -78,6 +80,14 @@ struct sasl_login *sasl_login_new_iam(const struct msk_iam_key *key)
     return l;
 }
 
+struct sasl_login *sasl_login_new_oauth(const char *client_id, struct sasl_tokens *tokens)
+{
+    struct sasl_login *l = sasl_login_new(OAUTH_MECHANISM, client_id, "");
+
+    l->tokens = tokens;
+    return l;
+}
+
 void sasl_login_tell(struct sasl_login *l, void (*failed)(const char *ctx, const char *reason),
                      const char *ctx)
 {
@@ -100,6 +110,8 @@ struct sasl_login *sasl_login_free(struct sasl_login *l)
     OPENSSL_cleanse(&l->salted, sizeof(l->salted));
     if (l->session_token)
         OPENSSL_cleanse(l->session_token, strlen(l->session_token));
+    if (l->tokens)
+        l->tokens->release(l->tokens);
     mem_free(l->session_token);
     mem_free(l->region);
     mem_free(l->mechanism);
@@ -132,6 +144,8 @@ struct sasl_client *sasl_client_free(struct sasl_client *c)
         return NULL;
     if (c->token.p)
         OPENSSL_cleanse(c->token.p, c->token.n);
+    if (c->bare.p)
+        OPENSSL_cleanse(c->bare.p, c->bare.n);
     buf_done(&c->token);
     buf_done(&c->bare);
     sasl_login_free(c->login);
@@ -145,10 +159,21 @@ int64_t sasl_client_lifetime_ms(const struct sasl_client *c)
     return c->lifetime_ms;
 }
 
+err_t sasl_client_prepare(struct sasl_client *c, struct why *reterr)
+{
+    struct sasl_tokens *tokens = c ? c->login->tokens : NULL;
+
+    return tokens && !c->bare.n ? tokens->get(tokens, &c->bare, reterr) : ERR_OK;
+}
+
 static void put_first(struct sasl_client *c)
 {
     const struct sasl_login *l = c->login;
 
+    if (l->tokens) {
+        buf_printf(&c->token, "n,,\1auth=Bearer %s\1%s\1", buf_text(&c->bare), l->tokens->extensions);
+        return;
+    }
     if (l->region) {
         struct msk_iam_key key = { l->region, l->user, l->password, l->session_token };
 
@@ -278,6 +303,27 @@ static err_t on_server_final(struct sasl_client *c, struct str message, struct w
     return ERR_OK;
 }
 
+/* A server rejects a token with a challenge, and sends the error code once the client acknowledges that. */
+static err_t receive_token_verdict(struct sasl_client *c, const struct kf_sasl_authenticate_response *m,
+                                   struct why *reterr)
+{
+    struct str message = m->error_message;
+
+    if (!m->error_code && c->step == FIRST) {
+        c->step = m->auth_bytes.n ? FINAL : THROUGH;
+        c->lifetime_ms = m->session_lifetime_ms;
+        OPENSSL_cleanse(c->token.p, c->token.n);
+        buf_clear(&c->token);
+        buf_put_u8(&c->token, 1);
+        return ERR_OK;
+    }
+    c->login->tokens->note_rejection(c->login->tokens);
+    if (!message.n || memmem(message.p, message.n, c->bare.p, c->bare.n))
+        message = str_of("");
+    return why(reterr, ERR_UNAUTHENTICATED, "the node rejected the OAuth token of client %s: %s %.*s",
+               c->login->user, kf_error_name(m->error_code), STR_ARG(message));
+}
+
 static err_t take_answer(struct sasl_client *c, const void *msg, struct why *reterr)
 {
     const struct kf_sasl_authenticate_response *m = msg;
@@ -285,6 +331,8 @@ static err_t take_answer(struct sasl_client *c, const void *msg, struct why *ret
 
     if (c->step == HANDSHAKE)
         return on_handshake(c, msg, reterr);
+    if (c->login->tokens)
+        return receive_token_verdict(c, m, reterr);
     if (m->error_code)
         return why(reterr, ERR_UNAUTHENTICATED, "the node rejected authentication as user %s: %s %.*s",
                    c->login->user, kf_error_name(m->error_code), STR_ARG(m->error_message));

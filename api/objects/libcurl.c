@@ -11,8 +11,7 @@ static err_t open_library(struct libcurl *curl, struct why *reterr)
     const char *missing = NULL;
 
     if (!library)
-        return why(reterr, ERR_UNSUPPORTED, "an S3 endpoint needs libcurl (Debian package libcurl4): %s",
-                   dlerror());
+        return why(reterr, ERR_UNSUPPORTED, "cannot load libcurl (Debian package libcurl4): %s", dlerror());
 #define RESOLVE(name)                           \
     curl->name = dlsym(library, "curl_" #name); \
     missing = curl->name ? missing : "curl_" #name;

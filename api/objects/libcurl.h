@@ -14,6 +14,8 @@
     X(easy_init)             \
     X(easy_reset)            \
     X(easy_setopt)           \
+    X(easy_perform)          \
+    X(easy_getinfo)          \
     X(easy_strerror)         \
     X(easy_cleanup)          \
     X(multi_init)            \

@@ -1,6 +1,7 @@
 #include "api/replicator/security.h"
 
 #include "api/kafka/sasl_client_iam.h"
+#include "api/replicator/oauth_login.h"
 #include "common/tls/tls.h"
 
 /* tls_store's messages name the broker's setting for the password. */
@@ -36,6 +37,8 @@ static struct sasl_login *create_login(const struct replicator_cluster *c)
 
     if (!c->mechanism)
         return NULL;
+    if (c->oauth.url)
+        return oauth_login_new(&c->oauth);
     if (strcmp(c->mechanism, MSK_IAM_MECHANISM) == 0)
         return sasl_login_new_iam(&key);
     return sasl_login_new(c->mechanism, c->username, c->password);

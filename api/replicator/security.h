@@ -6,7 +6,8 @@
 #include "api/replicator/spec.h"
 
 /* Uses the TLS and SASL members of `cluster`, and keeps no pointer to them. With TLS, a broker's certificate
- * must name the host that is dialed. ERR_INVALID says which certificate or key is unusable, and why. */
+ * must name the host that is dialed. ERR_INVALID says which certificate or key is unusable, and why.
+ * With OAUTHBEARER, connections start threads (oauth_login.h). */
 err_t replicator_security_new(const struct replicator_cluster *cluster, struct kf_security **ret,
                               struct why *reterr);
 

@@ -149,14 +149,37 @@ static void decode_tls(const struct section *side, struct replicator_cluster *re
         reject_member(&tls, "certificatePem", "is required");
 }
 
+static void decode_oauth(const struct section *sasl, struct oauth_settings *ret)
+{
+    static const char *const methods[] = { "BASIC", "POST", NULL };
+    struct why reason, rule;
+
+    ret->url = read_text(sasl, "tokenEndpointUrl", REQUIRED);
+    if (ret->url && !oauth_is_valid_url(ret->url))
+        reject_member(sasl, "tokenEndpointUrl", OAUTH_URL_RULE);
+    ret->uses_basic = read_choice(sasl, "tokenEndpointAuthenticationMethod", OPTIONAL, methods) == 0;
+    ret->scope = read_text(sasl, "scope", OPTIONAL);
+    ret->ca_pem = read_text(sasl, "caPem", OPTIONAL);
+    ret->client = json_object_get(sasl->object, "client");
+    if (oauth_check_client(ret->client, &reason)) {
+        (void)why(&rule, ERR_INVALID, "is invalid: %s", reason.text);
+        reject_member(sasl, "client", rule.text);
+    }
+}
+
 static void decode_sasl(const struct section *side, struct replicator_cluster *ret)
 {
-    static const char *const mechanisms[] = { "SCRAM-SHA-256", "SCRAM-SHA-512", "AWS_MSK_IAM", NULL };
+    static const char *const mechanisms[] = { "SCRAM-SHA-256", "SCRAM-SHA-512", "AWS_MSK_IAM",
+                                              "PLAIN",         "OAUTHBEARER",   NULL };
     struct section sasl = read_section(side, "sasl", OPTIONAL);
 
     if (!sasl.object)
         return;
     ret->mechanism = mechanisms[read_choice(&sasl, "mechanism", REQUIRED, mechanisms)];
+    if (strcmp(ret->mechanism, "OAUTHBEARER") == 0) {
+        decode_oauth(&sasl, &ret->oauth);
+        return;
+    }
     if (strcmp(ret->mechanism, "AWS_MSK_IAM") != 0) {
         ret->username = read_text(&sasl, "username", REQUIRED);
         ret->password = read_text(&sasl, "password", REQUIRED);

@@ -6,7 +6,9 @@
  *
  *   side  {alias, clusterId, bootstrap: "host:port,...",
  *          tls:  {caPem, certificatePem, privateKeyPem, privateKeyPassword},
- *          sasl: {mechanism: "SCRAM-SHA-256" | "SCRAM-SHA-512", username, password}
+ *          sasl: {mechanism: "SCRAM-SHA-256" | "SCRAM-SHA-512" | "PLAIN", username, password}
+ *              | {mechanism: "OAUTHBEARER", tokenEndpointUrl, scope, caPem, client (oauth_settings.h),
+ *                 tokenEndpointAuthenticationMethod: "BASIC" | "POST"}
  *              | {mechanism: "AWS_MSK_IAM", region, accessKeyId, secretAccessKey, sessionToken}}
  *
  * `targetCompressionType`, `topicReplication` and `consumerGroupReplication` are those of MSK's
@@ -38,6 +40,7 @@
 #include <stdint.h>
 
 #include "api/kafka/compress.h"
+#include "api/replicator/oauth_settings.h"
 #include "common/err.h"
 
 enum { REPLICATOR_SPEC_BYTES_MAX = 4 << 20, REPLICATOR_TOPICS_MAX = 750, REPLICATOR_PARTITIONS_MAX = 20000 };
@@ -55,6 +58,7 @@ struct replicator_cluster {
     const char *ca_pem, *certificate_pem, *private_key_pem, *private_key_password;
     const char *mechanism, *username, *password;
     const char *region, *access_key_id, *secret_access_key, *session_token;
+    struct oauth_settings oauth;
 };
 
 /* All pointers point into the decoded document. */

@@ -96,8 +96,9 @@ static void a_refusal_names_the_member(void **state)
         { "{'source':{'tls':true}}", "source.tls must be an object" },
         { "{'source':{'tls':{'certificatePem':'c'}}}", "source.tls.privateKeyPem is required" },
         { "{'source':{'tls':{'privateKeyPem':'secret'}}}", "source.tls.certificatePem is required" },
-        { "{'target':{'sasl':{'mechanism':'PLAIN'}}}",
-          "target.sasl.mechanism must be one of SCRAM-SHA-256, SCRAM-SHA-512, AWS_MSK_IAM" },
+        { "{'target':{'sasl':{'mechanism':'GSSAPI'}}}",
+          "target.sasl.mechanism must be one of SCRAM-SHA-256, SCRAM-SHA-512, AWS_MSK_IAM, PLAIN, "
+          "OAUTHBEARER" },
         { "{'target':{'sasl':{'mechanism':'SCRAM-SHA-256', 'username':'u', 'password':'secret\\u0000'}}}",
           "target.sasl.password must be a string without NUL characters" },
         { "{'target':{'sasl':{'mechanism':'AWS_MSK_IAM'}}}", "target.sasl.region is required" },

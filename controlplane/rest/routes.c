@@ -30,7 +30,7 @@ const struct aws_operation kafka_routes[] = {
     CHANGES("CreateConfiguration", rest_create_configuration, "POST", "/v1/configurations",
             "Socket buffer sizes are accepted, but have no effect."),
     CHANGES("CreateReplicator", rest_create_replicator, "POST", "/replication/v1/replicators",
-            "Rejects `saslOAuthBearer` and log delivery to Firehose."),
+            "Rejects `iamJwtBearer`, `clientCredentialsAssertion` and log delivery to Firehose."),
     CHANGES("CreateTopic", rest_create_topic, "POST", "/v1/clusters/{}/topics"),
     CHANGES("CreateVpcConnection", rest_create_vpc_connection, "POST", "/v1/vpc-connection",
             "Creates no PrivateLink endpoint, and `clientSubnets` have no effect."),

@@ -5,6 +5,7 @@
 
 #include "api/cli/password.h"
 #include "api/cli/replicator/commands.h"
+#include "api/replicator/oauth_settings.h"
 #include "common/fs.h"
 #include "common/tls/tls_store.h"
 
@@ -62,6 +63,37 @@ static int read_user(struct cli *c, const char *name, json_t **ret)
     return code;
 }
 
+static int add_pairs(struct cli *c, const char *option, const char *prefix, json_t *client)
+{
+    const char *pair;
+
+    for (unsigned i = 0; (pair = args_nth(c->args, option, i)); i++) {
+        size_t n = strcspn(pair, "=");
+        OWNED_MEM char *name = mem_printf("%s%.*s", prefix, (int)n, pair);
+
+        if (!pair[n] || json_object_get(client, name) ||
+            json_object_set_new(client, name, json_string(pair + n + 1)))
+            return cli_fail(CLI_USAGE, "--%s must be NAME=VALUE, once for each name", option);
+    }
+    return CLI_OK;
+}
+
+static int read_oauth_client(struct cli *c, const char *id, json_t **ret)
+{
+    OWNED_BUF line = { 0 };
+    const char *secret = NULL;
+    struct why reason;
+    int code = cli_read_password(c, &line, &secret);
+
+    *ret = code ? NULL : json_pack("{s:s, s:s}", "client_id", id, "client_secret", secret);
+    if (!*ret)
+        return code;
+    if (add_pairs(c, "extension", OAUTH_EXTENSION_PREFIX, *ret) ||
+        add_pairs(c, "parameter", OAUTH_PARAMETER_PREFIX, *ret))
+        return CLI_USAGE;
+    return oauth_check_client(*ret, &reason) ? cli_fail(CLI_USAGE, "%s", reason.text) : CLI_OK;
+}
+
 static int read_identity(struct cli *c, const char *path, json_t **ret)
 {
     const char *key_path = args_get(c->args, "private-key"), *password = NULL;
@@ -114,13 +146,17 @@ static int read_value(struct cli *c, json_t **ret)
 {
     const char *user = args_get(c->args, "username"), *certificate = args_get(c->args, "certificate");
     const char *key = args_get(c->args, "access-key"), *ca = args_get(c->args, "ca");
+    const char *client = args_get(c->args, "client-id");
 
-    if (!!user + !!certificate + !!key + !!ca != 1)
-        return cli_fail(CLI_USAGE, "specify exactly one of --username, --certificate, --access-key and --ca");
+    if (!!user + !!client + !!certificate + !!key + !!ca != 1)
+        return cli_fail(CLI_USAGE, "specify exactly one of --username, --client-id, --certificate, "
+                                   "--access-key and --ca");
+    if (!client && (args_get(c->args, "extension") || args_get(c->args, "parameter")))
+        return cli_fail(CLI_USAGE, "--extension and --parameter require --client-id");
     if (!certificate != !args_get(c->args, "private-key"))
         return cli_fail(CLI_USAGE, "--certificate and --private-key must be given together");
-    if (!user && !certificate && args_get(c->args, "password-file"))
-        return cli_fail(CLI_USAGE, "--password-file requires --username or --certificate");
+    if ((key || ca) && args_get(c->args, "password-file"))
+        return cli_fail(CLI_USAGE, "--password-file requires --username, --client-id or --certificate");
     if (!key && args_get(c->args, "key-profile"))
         return cli_fail(CLI_USAGE, "--key-profile requires --access-key");
     /* An empty path would select the caller's own credentials. */
@@ -128,6 +164,8 @@ static int read_value(struct cli *c, json_t **ret)
         return cli_fail(CLI_USAGE, "--%s must not be empty", user ? "username" : "access-key");
     if (user)
         return read_user(c, user, ret);
+    if (client)
+        return read_oauth_client(c, client, ret);
     if (certificate)
         return read_identity(c, certificate, ret);
     return key ? read_access_key(c, key, ret) : read_ca(ca, ret);
@@ -173,10 +211,13 @@ int cli_replicator_secret(struct cli *c)
 }
 
 static const struct cli_option secret_options[] = {
-    { "username", "NAME", "store a SASL/SCRAM user" },
+    { "username", "NAME", "store a SASL/SCRAM or SASL/PLAIN user" },
+    { "client-id", "ID", "store an OAuth client, whose client secret is read as the password" },
     { "password-file", "FILE",
-      "read the password of the user (default: standard input) or of an encrypted private key from the first "
-      "line of FILE" },
+      "read the password of the user or client (default: standard input) or of an encrypted private key from "
+      "the first line of FILE" },
+    { "extension", "NAME=VALUE", "SASL extension of the OAuth client, such as logicalCluster; repeatable" },
+    { "parameter", "NAME=VALUE", "additional parameter of the token request, such as audience; repeatable" },
     { "certificate", "FILE", "store a client certificate and its chain, for mutual TLS" },
     { "private-key", "FILE", "the client certificate's private key, in PEM format" },
     { "access-key", "FILE", "store the access key in this AWS credentials file, for IAM" },
@@ -189,7 +230,7 @@ static const struct cli_option secret_options[] = {
 const struct cli_command cli_replicator_secret_commands[] = {
     { "replicator secret", "NAME", "store a credential or a CA for a replicator",
       "Creates a Secrets Manager secret in the format that replicators need, and prints its ARN. Specify one "
-      "of --username, --certificate, --access-key and --ca. For example:\n"
+      "of --username, --client-id, --certificate, --access-key and --ca. For example:\n"
       "  klamm replicator secret old-user --username mirror <password.txt",
       1, 1, secret_options, CLI_CALLS, cli_replicator_secret },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, CLI_CALLS, NULL },

@@ -29,6 +29,11 @@ int cli_replicator_list(struct cli *c)
     return cli_list_with(c, target, "replicators", columns, add_side_names);
 }
 
+static bool has_encryption_type(const json_t *side, const char *type)
+{
+    return strcmp(cli_text(side, "encryptionInTransit.encryptionType"), type) == 0;
+}
+
 static json_t *summarize_login(const json_t *side)
 {
     const json_t *methods = json_object_get(side, "clientAuthentication");
@@ -36,6 +41,12 @@ static json_t *summarize_login(const json_t *side)
     if (json_object_get(methods, "saslScram"))
         return json_sprintf("SCRAM %s, %s", cli_text(methods, "saslScram.mechanism"),
                             cli_text(methods, "saslScram.secretArn"));
+    if (json_object_get(methods, "saslPlain"))
+        return json_sprintf("PLAIN, %s", cli_text(methods, "saslPlain.secretArn"));
+    if (json_object_get(methods, "saslOAuthBearer"))
+        return json_sprintf("OAuth %s, %s",
+                            cli_text(methods, "saslOAuthBearer.tokenEndpointAuthenticationMethod"),
+                            cli_text(methods, "saslOAuthBearer.clientCredentials.tokenRequestSecretArn"));
     if (json_object_get(methods, "mTLS"))
         return json_sprintf("mutual TLS, %s", cli_text(methods, "mTLS.secretArn"));
     if (json_object_get(methods, "iam"))
@@ -43,8 +54,7 @@ static json_t *summarize_login(const json_t *side)
                             cli_text(methods, "iam.secretArn"));
     if (json_object_get(side, "amazonMskCluster"))
         return json_string("the role if the cluster has IAM authentication, otherwise none");
-    return json_string(json_object_get(side, "encryptionInTransit") ? "none, with TLS"
-                                                                    : "none, in plain text");
+    return json_string(has_encryption_type(side, "TLS") ? "none, with TLS" : "none, in plain text");
 }
 
 static json_t *summarize_side(const json_t *side)
@@ -54,6 +64,8 @@ static json_t *summarize_side(const json_t *side)
 
     json_object_set_new(summary, "name", json_string(name));
     json_object_set_new(summary, "login", summarize_login(side));
+    if (json_object_get(side, "clientAuthentication") && has_encryption_type(side, "PLAINTEXT"))
+        json_object_set_new(summary, "login", json_sprintf("%s, in plain text", cli_text(summary, "login")));
     return summary;
 }
 
@@ -91,11 +103,17 @@ static const struct table_column description_fields[] = {
     { "source ID", "source.apacheKafkaCluster.apacheKafkaClusterId" },
     { "source alias", "source.kafkaClusterAlias" },
     { "source login", "source.login" },
+    { "source token URL", "source.clientAuthentication.saslOAuthBearer.tokenEndpointUrl" },
+    { "source token CA", "source.clientAuthentication.saslOAuthBearer.tokenEndpointTlsCertificateArn" },
+    { "source scope", "source.clientAuthentication.saslOAuthBearer.scope" },
     { "source CA", "source.encryptionInTransit.rootCaCertificate" },
     { "target", "target.name" },
     { "target ID", "target.apacheKafkaCluster.apacheKafkaClusterId" },
     { "target alias", "target.kafkaClusterAlias" },
     { "target login", "target.login" },
+    { "target token URL", "target.clientAuthentication.saslOAuthBearer.tokenEndpointUrl" },
+    { "target token CA", "target.clientAuthentication.saslOAuthBearer.tokenEndpointTlsCertificateArn" },
+    { "target scope", "target.clientAuthentication.saslOAuthBearer.scope" },
     { "target CA", "target.encryptionInTransit.rootCaCertificate" },
     { "topics", "topics.topicsToReplicate" },
     { "excluded topics", "topics.topicsToExclude" },
@@ -103,6 +121,7 @@ static const struct table_column description_fields[] = {
     { "topic names", "topics.topicNameConfiguration.type" },
     { "start", "topics.startingPosition.type" },
     { "compression", "compression" },
+    { "way back", "wayBack" },
     { "copy configs", "topics.copyTopicConfigurations" },
     { "copy ACLs", "topics.copyAccessControlListsForTopics" },
     { "groups", "groups.consumerGroupsToReplicate" },
@@ -132,6 +151,10 @@ int cli_replicator_describe(struct cli *c)
     json_object_set_new(d, "topics", summarize_settings(json_object_get(flow, "topicReplication")));
     json_object_set_new(d, "groups", summarize_settings(json_object_get(flow, "consumerGroupReplication")));
     json_object_set(d, "compression", json_object_get(flow, "targetCompressionType"));
+    if (json_is_true(json_object_get(flow, "keepSourceCompression")))
+        json_object_set_new(d, "compression", json_string("same as the source"));
+    if (json_is_true(json_object_get(flow, "wayBack")))
+        json_object_set_new(d, "wayBack", json_string("yes"));
     json_object_set_new(d, "logs", log_delivery_describe(cli_at(d, "logDelivery.replicatorLogDelivery")));
     lookup_make_printable(d);
     print_fields(description_fields, d);

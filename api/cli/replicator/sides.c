@@ -1,6 +1,7 @@
 #include "api/cli/replicator/sides.h"
 
 #include "api/cli/replicator/secret.h"
+#include "api/replicator/oauth_settings.h"
 #include "common/word.h"
 
 struct side {
@@ -23,21 +24,37 @@ static int check_needs(const struct side *s, const char *option, const char *nee
     return cli_fail(CLI_USAGE, "--%s-%s requires --%s-%s", s->name, option, s->name, needed);
 }
 
+/* `options` ends with NULL. */
+static int check_excludes(const struct side *s, const char *option, const char *const *options)
+{
+    for (; get_option(s, option) && *options; options++)
+        if (get_option(s, *options))
+            return cli_fail(CLI_USAGE, "specify only one of --%s-%s and --%s-%s", s->name, option, s->name,
+                            *options);
+    return CLI_OK;
+}
+
 static int check_options(const struct side *s)
 {
+    static const char *const logins[] = { "scram", "plain", "oauth", "mtls", "iam", NULL };
+    static const char *const with_tls[] = { "tls", "ca", "mtls", "iam", NULL };
     static const char *const needs[][2] = {
-        { "brokers", "id" }, { "id", "brokers" }, { "mechanism", "scram" }, { "iam", "brokers" },
-        { "iam", "region" }, { "region", "iam" }, { "ca", "brokers" },      { "tls", "brokers" },
+        { "brokers", "id" },       { "id", "brokers" },     { "mechanism", "scram" },
+        { "iam", "brokers" },      { "iam", "region" },     { "region", "iam" },
+        { "ca", "brokers" },       { "tls", "brokers" },    { "plaintext", "brokers" },
+        { "plain", "brokers" },    { "oauth", "brokers" },  { "oauth", "token-url" },
+        { "token-url", "oauth" },  { "token-ca", "oauth" }, { "scope", "oauth" },
+        { "token-auth", "oauth" },
     };
     const char *name = s->name;
-    int code = CLI_OK;
+    int code;
 
     if (!args_get(s->cli->args, name) == !get_option(s, "brokers"))
         return cli_fail(CLI_USAGE, "specify either --%s CLUSTER, or --%s-brokers LIST with --%s-id ID", name,
                         name, name);
-    if (!!get_option(s, "scram") + !!get_option(s, "mtls") + !!get_option(s, "iam") > 1)
-        return cli_fail(CLI_USAGE, "specify only one of --%s-scram, --%s-mtls and --%s-iam", name, name,
-                        name);
+    code = check_excludes(s, "plaintext", with_tls);
+    for (size_t i = 0; logins[i] && !code; i++)
+        code = check_excludes(s, logins[i], logins + i + 1);
     for (size_t i = 0; i < ARRAY_LEN(needs) && !code; i++)
         code = check_needs(s, needs[i][0], needs[i][1]);
     return code || !get_option(s, "brokers") ? code : check_needs(s, "firewall", "subnets");
@@ -93,7 +110,10 @@ static int add_external_cluster(const struct side *s, json_t *flow)
                         json_pack("{s:s, s:s}", "apacheKafkaClusterId", id, "bootstrapBrokerString",
                                   get_option(s, "brokers")));
     json_object_set_new(flow, member, json_string(id));
-    if (ca || get_option(s, "tls") || json_object_get(s->entry, "clientAuthentication"))
+    if (get_option(s, "plaintext"))
+        json_object_set_new(s->entry, "encryptionInTransit",
+                            json_pack("{s:s}", "encryptionType", "PLAINTEXT"));
+    else if (ca || get_option(s, "tls") || json_object_get(s->entry, "clientAuthentication"))
         json_object_set_new(s->entry, "encryptionInTransit",
                             json_pack("{s:s, s:s*}", "encryptionType", "TLS", "rootCaCertificate", ca_arn));
     add_network(s, NULL);
@@ -111,8 +131,8 @@ static const char *parse_mechanism(const char *text)
 static int add_authentication(const struct side *s)
 {
     const char *scram = get_option(s, "scram"), *mtls = get_option(s, "mtls"), *iam = get_option(s, "iam");
-    const char *secret = scram ? scram : mtls ? mtls : iam;
-    const char *method = scram ? "saslScram" : mtls ? "mTLS" : "iam";
+    const char *secret = scram ? scram : mtls ? mtls : iam ? iam : get_option(s, "plain");
+    const char *method = scram ? "saslScram" : mtls ? "mTLS" : iam ? "iam" : "saslPlain";
     const char *mechanism = parse_mechanism(get_option(s, "mechanism"));
     OWNED_MEM char *arn = NULL;
     int code;
@@ -130,6 +150,33 @@ static int add_authentication(const struct side *s)
     return code;
 }
 
+static int add_oauth(const struct side *s)
+{
+    const char *method = get_option(s, "token-auth"), *ca = get_option(s, "token-ca");
+    bool is_basic = !method || word_is(str_of(method), "BASIC");
+    OWNED_MEM char *arn = NULL;
+    OWNED_MEM char *ca_arn = NULL;
+    json_t *login;
+    int code;
+
+    if (!is_basic && !word_is(str_of(method), "POST"))
+        return cli_fail(CLI_USAGE, "--%s-token-auth must be basic or post", s->name);
+    if (!oauth_is_valid_url(get_option(s, "token-url")))
+        return cli_fail(CLI_USAGE, "--%s-token-url " OAUTH_URL_RULE, s->name);
+    code = secret_find_arn(s->cli, get_option(s, "oauth"), &arn);
+    if (!code && ca)
+        code = secret_find_arn(s->cli, ca, &ca_arn);
+    if (code)
+        return code;
+    login = json_pack("{s:{s:s, s:{s:s}, s:s, s:s*, s:s*}}", "saslOAuthBearer", "tokenEndpointUrl",
+                      get_option(s, "token-url"), "clientCredentials", "tokenRequestSecretArn", arn,
+                      "tokenEndpointAuthenticationMethod", is_basic ? "BASIC" : "POST", "scope",
+                      get_option(s, "scope"), "tokenEndpointTlsCertificateArn", ca_arn);
+    if (json_object_set_new(s->entry, "clientAuthentication", login))
+        return cli_fail(CLI_USAGE, "the OAuth options of the %s are not valid UTF-8", s->name);
+    return CLI_OK;
+}
+
 int sides_add(struct cli *c, const char *side, json_t *clusters, json_t *flow)
 {
     struct side s = { c, side, json_object() };
@@ -137,7 +184,7 @@ int sides_add(struct cli *c, const char *side, json_t *clusters, json_t *flow)
 
     json_array_append_new(clusters, s.entry);
     if (!code)
-        code = add_authentication(&s);
+        code = get_option(&s, "oauth") ? add_oauth(&s) : add_authentication(&s);
     if (code)
         return code;
     return args_get(c->args, side) ? add_own_cluster(&s, flow) : add_external_cluster(&s, flow);

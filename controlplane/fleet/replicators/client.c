@@ -14,8 +14,11 @@ static json_t *get_authentication(const json_t *item, const char *method)
 
 static bool asks_for_tls(const json_t *item)
 {
-    return json_object_get(item, "encryptionInTransit") || get_authentication(item, "saslScram") ||
-           get_authentication(item, "mTLS") || get_authentication(item, "iam");
+    const json_t *encryption = json_object_get(item, "encryptionInTransit");
+
+    if (encryption)
+        return !json_has_text(encryption, "encryptionType", "PLAINTEXT");
+    return json_object_size(json_object_get(item, "clientAuthentication")) > 0;
 }
 
 static bool asks_for_sha_256(const json_t *item)
@@ -117,13 +120,29 @@ static void add_external_cluster(const json_t *item, json_t *side)
         json_object_set_new(side, "tls", json_object());
 }
 
+static err_t add_oauth(const struct role_use *u, const json_t *oauth, json_t *side, struct why *reterr)
+{
+    static const char *const members[] = { "tokenEndpointUrl", "tokenEndpointAuthenticationMethod", "scope" };
+    const char *ca = json_get_text(oauth, "tokenEndpointTlsCertificateArn");
+    const json_t *grant = json_object_get(oauth, "clientCredentials");
+    json_t *sasl = json_pack("{s:s}", "mechanism", "OAUTHBEARER");
+    err_t e;
+
+    json_object_set_new(side, "sasl", sasl);
+    for (size_t i = 0; i < ARRAY_LEN(members); i++)
+        json_object_set(sasl, members[i], json_object_get(oauth, members[i]));
+    e = credentials_add_oauth_client(u, json_get_text_or_empty(grant, "tokenRequestSecretArn"), side, reterr);
+    return e || !ca ? e : credentials_add_root_ca(u, ca, sasl, reterr);
+}
+
 static err_t add_credentials(const struct role_use *u, const json_t *item, json_t *side, struct why *reterr)
 {
     const char *root =
         json_get_text_or_empty(json_object_get(item, "encryptionInTransit"), "rootCaCertificate");
     const json_t *scram = get_authentication(item, "saslScram"), *mtls = get_authentication(item, "mTLS");
-    const json_t *iam = get_authentication(item, "iam");
-    err_t e = *root ? credentials_add_root_ca(u, root, side, reterr) : ERR_OK;
+    const json_t *iam = get_authentication(item, "iam"), *plain = get_authentication(item, "saslPlain");
+    const json_t *oauth = get_authentication(item, "saslOAuthBearer");
+    err_t e = *root ? credentials_add_root_ca(u, root, json_object_get(side, "tls"), reterr) : ERR_OK;
 
     if (!e && mtls)
         e = credentials_add_certificate(u, json_get_text_or_empty(mtls, "secretArn"), side, reterr);
@@ -133,6 +152,12 @@ static err_t add_credentials(const struct role_use *u, const json_t *item, json_
             json_pack("{s:s}", "mechanism", asks_for_sha_256(item) ? "SCRAM-SHA-256" : "SCRAM-SHA-512"));
         e = credentials_add_password(u, json_get_text_or_empty(scram, "secretArn"), side, reterr);
     }
+    if (!e && plain) {
+        json_object_set_new(side, "sasl", json_pack("{s:s}", "mechanism", "PLAIN"));
+        e = credentials_add_password(u, json_get_text_or_empty(plain, "secretArn"), side, reterr);
+    }
+    if (!e && oauth)
+        e = add_oauth(u, oauth, side, reterr);
     if (!e && iam) {
         json_object_set_new(side, "sasl",
                             json_pack("{s:s, s:s}", "mechanism", IAM_MECHANISM, "region",

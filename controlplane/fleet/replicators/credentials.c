@@ -1,5 +1,6 @@
 #include "controlplane/fleet/replicators/credentials.h"
 
+#include "api/replicator/oauth_settings.h"
 #include "common/json.h"
 #include "common/tls/store_cipher.h"
 #include "common/tls/tls_store.h"
@@ -52,33 +53,32 @@ static err_t read_members(const struct role_use *u, const char *arn, const struc
 }
 
 /* `origin` is "rootCaCertificate" or the ARN of a secret. */
-static err_t add_trusted(const char *origin, const char *pem, json_t *side, struct why *reterr)
+static err_t add_trusted(const char *origin, const char *pem, json_t *to, struct why *reterr)
 {
-    json_t *tls = json_object_get(side, "tls");
     OWNED(tls_store) certificates = NULL;
     struct why reason;
 
     if (tls_store_from_pem(str_of(pem), NULL, NULL, &certificates, &reason))
         return why(reterr, ERR_INVALID, "The CA certificate in %.200s is unusable: %s.", origin, reason.text);
-    json_object_set_new(tls, "caPem", json_sprintf("%s%s", json_get_text_or_empty(tls, "caPem"), pem));
+    json_object_set_new(to, "caPem", json_sprintf("%s%s", json_get_text_or_empty(to, "caPem"), pem));
     return ERR_OK;
 }
 
-err_t credentials_add_root_ca(const struct role_use *u, const char *root, json_t *side, struct why *reterr)
+err_t credentials_add_root_ca(const struct role_use *u, const char *root, json_t *to, struct why *reterr)
 {
     SECRET_BUF text = { 0 };
     json_t *secret;
     err_t e;
 
     if (strncmp(root, "arn:", strlen("arn:")) != 0)
-        return add_trusted("rootCaCertificate", skip_byte_order_mark(root), side, reterr);
+        return add_trusted("rootCaCertificate", skip_byte_order_mark(root), to, reterr);
     e = u->functions->read_secret(u, root, &text, reterr);
     if (e)
         return e;
     secret = json_loads(skip_byte_order_mark(buf_text(&text)), 0, NULL);
     e = add_trusted(
         root, skip_byte_order_mark(secret ? json_get_text_or_empty(secret, "certificate") : buf_text(&text)),
-        side, reterr);
+        to, reterr);
     json_decref(secret);
     return e;
 }
@@ -111,13 +111,30 @@ err_t credentials_add_password(const struct role_use *u, const char *arn, json_t
                                                     { "password", "password", false },
                                                     { "certificate", "certificate", true },
                                                     { 0 } };
-    json_t *sasl = json_object_get(side, "sasl");
+    json_t *sasl = json_object_get(side, "sasl"), *tls = json_object_get(side, "tls");
     err_t e = read_members(u, arn, members, sasl, reterr);
 
-    if (!e && json_object_get(sasl, "certificate") && !json_object_get(json_object_get(side, "tls"), "caPem"))
-        e = add_trusted(arn, skip_byte_order_mark(json_get_text_or_empty(sasl, "certificate")), side, reterr);
+    if (!e && json_object_get(sasl, "certificate") && tls && !json_object_get(tls, "caPem"))
+        e = add_trusted(arn, skip_byte_order_mark(json_get_text_or_empty(sasl, "certificate")), tls, reterr);
     json_object_del(sasl, "certificate");
     return e;
+}
+
+err_t credentials_add_oauth_client(const struct role_use *u, const char *arn, json_t *side,
+                                   struct why *reterr)
+{
+    SECRET_BUF text = { 0 };
+    json_auto_t *client = NULL;
+    struct why reason;
+    err_t e = u->functions->read_secret(u, arn, &text, reterr);
+
+    if (e)
+        return e;
+    client = json_loads(skip_byte_order_mark(buf_text(&text)), 0, NULL);
+    if (oauth_check_client(client, &reason))
+        return why(reterr, ERR_INVALID, "The secret %.200s is unusable: %s.", arn, reason.text);
+    json_object_set(json_object_get(side, "sasl"), "client", client);
+    return ERR_OK;
 }
 
 err_t credentials_add_access_key(const struct role_use *u, const char *arn, json_t *side, struct why *reterr)

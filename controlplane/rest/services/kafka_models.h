@@ -76,7 +76,7 @@ MEMBERS(kafka_KafkaClusterClientAuthentication,
     OBJECT("saslScram", kafka_KafkaClusterSaslScramAuthentication),
     OBJECT("mTLS", kafka_KafkaClusterMTLSAuthentication),
     OBJECT("saslOAuthBearer", kafka_KafkaClusterSaslOAuthBearerAuthentication), VALUE("iam"),
-    VALUE("saslOAuthBearer"),);
+    VALUE("saslPlain"),);
 MEMBERS(kafka_KafkaClusterEncryptionInTransit, VALUE("encryptionType"), VALUE("rootCaCertificate"),);
 MEMBERS(kafka_KafkaCluster, OBJECT("amazonMskCluster", kafka_AmazonMskCluster),
     OBJECT("apacheKafkaCluster", kafka_ApacheKafkaCluster),

@@ -221,6 +221,38 @@ def test_secrets_are_checked_and_never_shown():
     assert PASSWORD not in str(shown)
 
 
+def test_oauth_settings_are_checked_and_described():
+    client = {"client_id": "mirror", "client_secret": PASSWORD, "extension.logicalCluster": "lkc-1"}
+
+    def store_client(name, changes):
+        return {"ClientCredentials": {"TokenRequestSecretArn": create_secret(name, json.dumps(client | changes))}}
+
+    def with_oauth(changes):
+        return {**with_scram(""), "ClientAuthentication": {"SaslOAuthBearer": good | changes}}
+
+    good = {"TokenEndpointUrl": "https://login.invalid/token?a=b", "TokenEndpointAuthenticationMethod": "POST",
+            "Scope": "a b", **store_client("oauth", {})}
+    jwt = {"Audience": "a", "SigningAlgorithm": "RS256"}
+    urls = ("http://login.invalid/", "http://127.0.0.1.invalid/", "http://localhost@login.invalid/",
+            f"https://a:{PASSWORD}@login.invalid/", "https://login.invalid/a b", "login.invalid", "")
+    for word, changes in (
+            ("iamJwtBearer is not supported", {"IamJwtBearer": jwt}),
+            ("clientCredentialsAssertion is not supported", {"ClientCredentialsAssertion": jwt}),
+            ("POST or BASIC", {"TokenEndpointAuthenticationMethod": "NONE"}),
+            ("ARN of a secret", {"TokenEndpointTlsCertificateArn": "ca.pem"}),
+            ("ARN of a secret", {"ClientCredentials": {"TokenRequestSecretArn": PASSWORD}}),
+            ('"client_secret" must', store_client("oauth-empty", {"client_secret": ""})),
+            ('"poolId" is not supported', store_client("oauth-unknown", {"poolId": "a"})),
+            ("letters", store_client("oauth-name", {"extension.auth": "a"})),
+            ("printable", store_client("oauth-value", {"extension.a": "a\1"})),
+            ("other than", store_client("oauth-grant", {"custom_param.grant_type": "password"})),
+            *(("tokenEndpointUrl", {"TokenEndpointUrl": url}) for url in urls)):
+        refused(msk().create_replicator, BAD, word, **make_request("oauth", with_oauth(changes)))
+    arn = start("oauth", source=with_oauth({}))
+    assert find_spec("oauth")["source"]["sasl"]["client"] == client and "tls" in find_spec("oauth")["source"]
+    assert describe(arn)["KafkaClusters"][0]["ClientAuthentication"] == {"SaslOAuthBearer": good}
+
+
 def test_authentication_methods_outside_the_model():
     def create(method):
         sides = [{"apacheKafkaCluster": {"apacheKafkaClusterId": name, "bootstrapBrokerString": "broker.invalid:1"}}
@@ -232,8 +264,8 @@ def test_authentication_methods_outside_the_model():
                                      "targetCompressionType": "ZSTD", "topicReplication": {"topicsToReplicate": ["a"]},
                                      "consumerGroupReplication": {"consumerGroupsToReplicate": []}}]})
 
-    status, answer = create({"saslOAuthBearer": {"tokenEndpointUrl": "https://login.invalid"}})
-    assert status == 400 and "saslOAuthBearer is not supported" in answer["message"], answer
+    status, answer = create({"saslPlain": {"secretArn": PASSWORD}})
+    assert status == 400 and "saslPlain.secretArn must be" in answer["message"], answer
     keys = create_secret("keys", json.dumps({"accessKeyId": "AKID", "secretAccessKey": PASSWORD}))
     status, answer = create({"iam": {"secretArn": keys, "region": "eu-west-1"}})
     assert status == 200, answer
