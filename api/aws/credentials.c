@@ -1,9 +1,11 @@
 #include "api/aws/credentials.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>
 
 #include "common/fs.h"
+#include "common/text.h"
 #include "common/utf8.h"
 
 /* Cuts the first line off `text`, without its end: LF, CR LF or CR. */
@@ -20,10 +22,38 @@ static struct str next_line(struct str *text)
     return (struct str){ text->p - end, n };
 }
 
-static void set_text(char **member, struct str value)
+static bool is_comment(struct str s)
 {
-    mem_free(*member);
-    *member = mem_strndup(value.p, value.n);
+    return s.n && (s.p[0] == '#' || s.p[0] == ';');
+}
+
+static struct str skip_bytes(struct str s, size_t n)
+{
+    return str_make(s.p + n, s.n - n);
+}
+
+/* Removes quotes and a comment from trimmed text. The keys of other object stores can contain '#' and ';', so
+ * these start a comment only next to a space. Returns false for an unclosed or typographic quote. */
+static bool parse_value(struct str text, struct str *ret)
+{
+    size_t n = 0;
+
+    if (str_has_prefix(text, "\"") || str_has_prefix(text, "'")) {
+        while (++n < text.n) {
+            struct str rest = text.p[n] == text.p[0] ? utf8_trim(skip_bytes(text, n + 1)) : text;
+
+            *ret = str_make(text.p + 1, n - 1);
+            if (!rest.n || is_comment(rest))
+                return true;
+        }
+        return false;
+    }
+    for (; n < text.n; n++)
+        if (is_comment(skip_bytes(text, n)) && (text.n == 1 || isblank((unsigned char)text.p[n ? n - 1 : 1])))
+            break;
+    *ret = utf8_trim(str_make(text.p, n));
+    return !str_has_prefix(text, "\u201c") && !str_has_prefix(text, "\u201e") &&
+           !str_has_prefix(text, "\u2018");
 }
 
 static bool is_key(struct str key, const char *name)
@@ -32,14 +62,25 @@ static bool is_key(struct str key, const char *name)
 }
 
 /* An empty token is none: tools write it for keys that last. */
-static void take_pair(struct credentials *c, struct str key, struct str value)
+static err_t take_pair(struct credentials *c, struct str key, struct str text)
 {
+    bool is_token = is_key(key, "aws_session_token") || is_key(key, "aws_security_token");
+    char **member = is_token ? &c->session_token : NULL;
+    struct str value;
+
     if (is_key(key, "aws_access_key_id"))
-        set_text(&c->access_key, value);
+        member = &c->access_key;
     else if (is_key(key, "aws_secret_access_key"))
-        set_text(&c->secret, value);
-    else if (value.n && (is_key(key, "aws_session_token") || is_key(key, "aws_security_token")))
-        set_text(&c->session_token, value);
+        member = &c->secret;
+    if (!member || (is_token && is_comment(text)))
+        return ERR_OK;
+    if (!parse_value(text, &value))
+        return ERR_INVALID;
+    if (value.n || !is_token) {
+        mem_free(*member);
+        *member = mem_strndup(value.p, value.n);
+    }
+    return ERR_OK;
 }
 
 /* Where the reading of a file is. */
@@ -74,7 +115,7 @@ static err_t take_line(struct reading *r, struct str text)
     struct str line = utf8_trim(text), value;
     size_t indent = line.n ? (size_t)(line.p - text.p) : 0, n = 0;
 
-    if (!line.n || line.p[0] == '#' || line.p[0] == ';' || (r->block && indent > r->indent))
+    if (!line.n || is_comment(line) || (r->block && indent > r->indent))
         return ERR_OK;
     if (line.p[0] == '[')
         return take_section(r, line);
@@ -85,9 +126,7 @@ static err_t take_line(struct reading *r, struct str text)
     value = utf8_trim(str_make(line.p + n + 1, line.n - n - 1));
     r->block = !value.n;
     r->indent = indent;
-    if (r->to)
-        take_pair(r->to, utf8_trim(str_make(line.p, n)), value);
-    return ERR_OK;
+    return r->to ? take_pair(r->to, utf8_trim(str_make(line.p, n)), value) : ERR_OK;
 }
 
 static void fill_in(char **member, char **from)
@@ -105,9 +144,16 @@ err_t credentials_parse(struct str text, const char *profile, struct credentials
     OWNED(credentials) shared = mem_new(struct credentials);
     struct reading r = { .profile = profile, .own = c, .shared = shared };
 
-    for (int line = 1; text.n; line++)
-        if (take_line(&r, next_line(&text)))
-            return why(reterr, ERR_MALFORMED, "line %d must have the form [section] or key = value", line);
+    if (text.n && memchr(text.p, 0, text.n))
+        return why(reterr, ERR_MALFORMED, "the file is UTF-16 or binary; save it as UTF-8");
+    for (int line = 1; text.n; line++) {
+        err_t e = take_line(&r, next_line(&text));
+
+        if (e)
+            return why(reterr, ERR_MALFORMED, "line %d %s", line,
+                       e == ERR_INVALID ? "has an unclosed or typographic quote, or text after the quotes"
+                                        : "must have the form [section] or key = value");
+    }
     if (r.found) {
         fill_in(&c->access_key, &shared->access_key);
         fill_in(&c->secret, &shared->secret);
@@ -115,11 +161,35 @@ err_t credentials_parse(struct str text, const char *profile, struct credentials
     }
     if (!c->access_key || !c->secret || !*c->access_key || !*c->secret)
         return why(reterr, ERR_NOT_FOUND,
-                   "section [%s] must contain both aws_access_key_id and aws_secret_access_key",
-                   profile);
+                   "section [%s] must contain both aws_access_key_id and aws_secret_access_key%s", profile,
+                   r.found ? "" : ", but no section has exactly that name");
     *ret = c;
     c = NULL;
     return ERR_OK;
+}
+
+/* Quotes only where it must, because earlier releases read quotes as part of the value. */
+static void put_pair(struct buf *out, const char *key, const char *value)
+{
+    static const char *const quotes[] = { "", "\"", "'" };
+
+    for (size_t i = 0; i < ARRAY_LEN(quotes); i++) {
+        OWNED_MEM char *text = mem_printf("%s%s%s", quotes[i], value, quotes[i]);
+        struct str parsed;
+
+        if (parse_value(utf8_trim(str_of(text)), &parsed) && str_is(parsed, value)) {
+            buf_printf(out, "%s = %s\n", key, text);
+            return;
+        }
+    }
+}
+
+void credentials_format(const struct credentials *c, struct buf *out)
+{
+    buf_put_text(out, "[default]\n");
+    put_pair(out, "aws_access_key_id", c->access_key);
+    put_pair(out, "aws_secret_access_key", c->secret);
+    put_pair(out, "aws_session_token", c->session_token ? c->session_token : "");
 }
 
 static err_t from_file(const char *path, const char *profile, struct credentials **ret,
@@ -178,21 +248,21 @@ static char *path_of(const char *name, const char *otherwise)
 }
 
 /* AWS_CONFIG_FILE or ~/.aws/config has keys too, in [default] and [profile NAME]. */
-static err_t from_config(const char *profile, struct credentials **ret)
+static err_t from_config(const char *profile, struct credentials **ret, struct why *reterr)
 {
     OWNED_MEM char *path = path_of("AWS_CONFIG_FILE", ".aws/config");
     OWNED_MEM char *section =
         strcmp(profile, "default") == 0 ? mem_strdup(profile) : mem_printf("profile %s", profile);
-    struct why reason;
 
-    return from_file(path, section, ret, &reason);
+    return from_file(path, section, ret, reterr);
 }
 
 err_t credentials_find(const char *file, const char *profile, struct credentials **ret,
                        struct why *reterr)
 {
     OWNED_MEM char *path = NULL;
-    err_t e = ERR_NOT_FOUND;
+    struct why reason;
+    err_t e = ERR_NOT_FOUND, config_error;
 
     if (!file)
         file = environment("KLAMM_CREDENTIALS_FILE");
@@ -208,9 +278,14 @@ err_t credentials_find(const char *file, const char *profile, struct credentials
         return from_file(file, profile, ret, reterr);
     path = path_of("AWS_SHARED_CREDENTIALS_FILE", ".aws/credentials");
     e = from_file(path, profile, ret, reterr);
-    if (e == ERR_NOT_FOUND && !from_config(profile, ret))
+    if (e != ERR_NOT_FOUND)
+        return e;
+    config_error = from_config(profile, ret, &reason);
+    if (!config_error)
         return ERR_OK;
-    if (e == ERR_NOT_FOUND && !fs_exists(path))
+    if (config_error == ERR_MALFORMED)
+        return why(reterr, e, "no credentials found in %s; %s", path, reason.text);
+    if (!fs_exists(path))
         return why(reterr, e,
                    "no credentials found: specify --credentials FILE, set AWS_ACCESS_KEY_ID and "
                    "AWS_SECRET_ACCESS_KEY, or create %s",

@@ -8,10 +8,12 @@
  *   4. AWS_CONFIG_FILE or ~/.aws/config, section [profile `profile`] or [default]
  * The file is AWS's: sections in brackets, `aws_access_key_id = ...`, `aws_secret_access_key`,
  * `aws_session_token`, in any case, with '=' or ':'; '#' and ';' begin comment lines. What stands in
- * [DEFAULT] holds for every section. */
+ * [DEFAULT] holds for every section. A value can be in single or double quotes, and a space and a comment can
+ * follow it. terraform/internal/client/keys.go has the same rules. */
 #ifndef KLAMM_API_AWS_CREDENTIALS_H
 #define KLAMM_API_AWS_CREDENTIALS_H
 
+#include "common/buf.h"
 #include "common/err.h"
 #include "common/mem.h"
 #include "common/slice.h"
@@ -29,6 +31,9 @@ err_t credentials_find(const char *file, const char *profile, struct credentials
 
 /* Section `profile` of a file's text. ERR_NOT_FOUND, ERR_MALFORMED with the line's number. */
 err_t credentials_parse(struct str text, const char *profile, struct credentials **ret, struct why *reterr);
+
+/* Appends a file whose section [default] has these keys. */
+void credentials_format(const struct credentials *c, struct buf *out);
 
 /* Copies the strings. `session_token` can be NULL. */
 struct credentials *credentials_new(const char *access_key, const char *secret, const char *session_token);

@@ -124,6 +124,61 @@ static void a_file_is_read_as_aws_tools_read_it(void **state)
     }
 }
 
+static void quotes_and_comments_are_not_part_of_a_key(void **state)
+{
+    static const char *const cases[][2] = {
+        { "\"s/=\"", "s/=" },
+        { "'s/='", "s/=" },
+        { "s # old", "s" },
+        { "s\t; old", "s" },
+        { "\"s\" # the \"old\" key", "s" },
+        { "\"s\"#old", "s" },
+        { "\"a #b\"", "a #b" },
+        { "a#b;c", "a#b;c" },
+        { "#a", "#a" },
+        { "a\"b", "a\"b" },
+        { "'\"a\" #b'", "\"a\" #b" },
+        { "a b", "a b" },
+        { "\"hidden", NULL },
+        { "\"hidden\" x", NULL },
+        { "\u201chidden\u201d", NULL },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        OWNED_MEM char *file = mem_printf("[default]\r\naws_access_key_id='A'\r\naws_secret_access_key=%s\r\n"
+                                          "aws_session_token = #none\r\n[other]\r\naws_access_key_id='\r\n",
+                                          cases[i][0]);
+        OWNED(credentials) c = NULL;
+        OWNED(credentials) again = NULL;
+        OWNED_BUF written = { 0 };
+        struct why reason;
+
+        assert_int_equal(credentials_parse(str_of(file), "default", &c, &reason),
+                         cases[i][1] ? ERR_OK : ERR_MALFORMED);
+        if (!c) {
+            assert_true(strstr(reason.text, "line 3 has an unclosed") && !strstr(reason.text, "hidden"));
+            continue;
+        }
+        credentials_format(c, &written);
+        assert_int_equal(credentials_parse(str_of(buf_text(&written)), "default", &again, NULL), ERR_OK);
+        assert_string_equal(c->access_key, "A");
+        assert_string_equal(c->secret, cases[i][1]);
+        assert_string_equal(again->secret, cases[i][1]);
+        assert_null(c->session_token);
+    }
+}
+
+static void utf16_is_named(void **state)
+{
+    struct credentials *c;
+    struct why reason;
+
+    (void)state;
+    assert_int_equal(credentials_parse(str_make("\xff\xfe[\0", 4), "default", &c, &reason), ERR_MALFORMED);
+    assert_non_null(strstr(reason.text, "UTF-16"));
+}
+
 TEST_MAIN(TEST(a_file_is_read_as_aws_tools_read_it), TEST(a_section_gives_its_keys),
-          TEST(half_a_key_is_none),
+          TEST(half_a_key_is_none), TEST(quotes_and_comments_are_not_part_of_a_key), TEST(utf16_is_named),
           TEST(keys_are_found_where_aws_tools_find_them), TEST(a_file_asked_for_wins_over_the_environment))

@@ -58,6 +58,8 @@ int cli_read_password(struct cli *c, struct buf *line, const char **ret)
         read_input(line);
     }
     *ret = trim_line(line);
+    if (strlen(buf_text(line)) != line->n)
+        return cli_fail(CLI_USAGE, "%s is UTF-16 or binary; use UTF-8", path ? path : "standard input");
     if (!**ret)
         return cli_fail(CLI_USAGE, "there is no password in %s", path ? path : "standard input");
     return line->n > PASSWORD_BYTES_MAX

@@ -9,9 +9,10 @@ enum { CA_BYTES_MAX = 256 << 10 };
 
 static json_t *format_credentials(const struct credentials *c)
 {
-    return json_sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n"
-                        "aws_session_token = %s\n",
-                        c->access_key, c->secret, c->session_token ? c->session_token : "");
+    OWNED_BUF text = { 0 };
+
+    credentials_format(c, &text);
+    return json_string(buf_text(&text));
 }
 
 static json_t *read_credentials(const char *path, struct why *reterr)

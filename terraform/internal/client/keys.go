@@ -1,11 +1,12 @@
 package client
 
 import (
-	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 )
@@ -54,33 +55,68 @@ func whole(keys Keys, where string) (Keys, error) {
 	return keys, nil
 }
 
-// readKeys reads one section of a file in AWS's format.
+var (
+	lineEnd      = regexp.MustCompile(`\r\n?|\n`)
+	openingQuote = regexp.MustCompile(`^["'“„‘]`)
+	quotedValue  = regexp.MustCompile(`^(?:"(.*?)"|'(.*?)')\s*(?:[#;].*)?$`)
+	comment      = regexp.MustCompile(`(^[#;](\s|$)|\s[#;]).*`)
+)
+
+// trimText also removes no-break spaces and a byte order mark.
+func trimText(text string) string {
+	return strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
+}
+
+// parseValue removes quotes and a comment. It returns false for an unclosed or typographic quote.
+func parseValue(text string) (string, bool) {
+	if parts := quotedValue.FindStringSubmatch(text); parts != nil {
+		return parts[1] + parts[2], true
+	}
+	return trimText(comment.ReplaceAllString(text, "")), !openingQuote.MatchString(text)
+}
+
+// setKey ignores other settings. It returns false if the value is malformed.
+func (k *Keys) setKey(name, text string) bool {
+	field := map[string]*string{"aws_access_key_id": &k.AccessKey, "aws_secret_access_key": &k.SecretKey,
+		"aws_session_token": &k.SessionToken, "aws_security_token": &k.SessionToken}[strings.ToLower(name)]
+	if field == nil || field == &k.SessionToken && strings.IndexAny(text, "#;") == 0 {
+		return true
+	}
+	value, ok := parseValue(text)
+	*field = cmp.Or(value, *field)
+	return ok
+}
+
+// readKeys reads one section of a file in AWS's format, which api/aws/credentials.h describes.
 func readKeys(file, profile string) (Keys, error) {
-	in, err := os.Open(file)
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return Keys{}, fmt.Errorf("cannot read the credentials file: %w", err)
 	}
-	defer in.Close()
-	var keys Keys
-	fields := map[string]*string{"aws_access_key_id": &keys.AccessKey, "aws_secret_access_key": &keys.SecretKey,
-		"aws_session_token": &keys.SessionToken}
-	section, found := "", false
-	for lines := bufio.NewScanner(in); lines.Scan(); {
-		line := strings.TrimSpace(lines.Text())
+	if strings.ContainsRune(string(text), 0) {
+		return Keys{}, fmt.Errorf("the credentials file %s is UTF-16 or binary; save it as UTF-8", file)
+	}
+	var own, shared Keys
+	var section *Keys
+	found := false
+	for i, line := range lineEnd.Split(string(text), -1) {
+		line = trimText(line)
 		if strings.HasPrefix(line, "[") {
-			section = strings.TrimSpace(strings.Trim(line, "[]"))
-			found = found || section == profile
+			name, _, _ := strings.Cut(line[1:], "]")
+			if section = nil; trimText(name) == profile {
+				section, found = &own, true
+			} else if trimText(name) == "DEFAULT" {
+				section = &shared
+			}
 		}
 		at := strings.IndexAny(line, "=:")
-		if section != profile || at < 0 || strings.ContainsAny(line[:1], "#;[") {
-			continue
-		}
-		if field := fields[strings.ToLower(strings.TrimSpace(line[:at]))]; field != nil {
-			*field = strings.TrimSpace(line[at+1:])
+		if section != nil && at >= 0 && !section.setKey(trimText(line[:at]), trimText(line[at+1:])) {
+			return Keys{}, fmt.Errorf("line %d of %s has an unclosed or typographic quote, or text after the quotes", i+1, file)
 		}
 	}
 	if !found {
 		return Keys{}, fmt.Errorf("the credentials file %s has no profile [%s]", file, profile)
 	}
-	return whole(keys, file)
+	return whole(Keys{cmp.Or(own.AccessKey, shared.AccessKey), cmp.Or(own.SecretKey, shared.SecretKey),
+		cmp.Or(own.SessionToken, shared.SessionToken)}, file)
 }
