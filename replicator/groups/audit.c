@@ -56,7 +56,7 @@ int64_t audit_count_remaining(const struct audit *a, const struct replicated_par
 
 int64_t audit_find_foreign(const struct audit *a)
 {
-    return max_i64(a->faults[FAULT_FOREIGN], a->faults[FAULT_DUPLICATE]);
+    return max_i64(a->faults[FAULT_FOREIGN], max_i64(a->faults[FAULT_DUPLICATE], a->faults[FAULT_ORPHAN]));
 }
 
 static void note_fault(struct audit *a, enum audit_fault fault, int64_t offset)
@@ -188,7 +188,10 @@ static err_t judge_target_record(struct walk *w, const struct digest *d)
             return why(w->reterr, ERR_AGAIN, "the opposite replicator has not copied offset %lld of %.*s-%d",
                        (long long)d->offset, PARTITION_ARG(w->step->partition));
     }
-    note_fault(a, d->is_from_peer ? FAULT_DUPLICATE : FAULT_FOREIGN, d->offset);
+    if (d->offset < runs->forward.position->history.earlier_end)
+        note_fault(a, FAULT_ORPHAN, d->offset);
+    else
+        note_fault(a, d->is_from_peer ? FAULT_DUPLICATE : FAULT_FOREIGN, d->offset);
     return ERR_OK;
 }
 
@@ -330,7 +333,9 @@ static void compare_twins(struct walk *w, struct digest twins[REPLICATOR_SIDES],
     struct audit *a = w->audit;
     const char *difference = "transaction outcome";
 
-    if (twins[copy].is_append_time) {
+    /* A topic that clients return to, or whose source has the same type, is meant to set its timestamps. */
+    if (twins[copy].is_append_time &&
+        (w->runs.directions.reverse_n || w->step->spec->is_way_back || twins[SOURCE].is_append_time)) {
         a->has_new_timestamps |= copy == TARGET;
         twins[TARGET].timestamp = twins[SOURCE].timestamp;
     }

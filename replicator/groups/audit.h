@@ -30,6 +30,7 @@ enum audit_fault {
     FAULT_STALE_KEY, /* the source no longer has the key */
     FAULT_FOREIGN,   /* it is in no run */
     FAULT_DUPLICATE, /* the same, but its header names the source */
+    FAULT_ORPHAN,    /* the same, from before the source topic was recreated */
     AUDIT_FAULTS,
 };
 

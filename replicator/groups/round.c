@@ -201,7 +201,8 @@ static bool is_withheld(const struct round *r, const struct visit *v, const stru
         return false;
     if (!v->switches)
         return true;
-    return !r->settings->cutover_groups && group_list_find(&r->lists[REPLICATOR_TARGET], key.group) &&
+    return !r->settings->cutover_groups && !r->has_failed_over &&
+           group_list_find(&r->lists[REPLICATOR_TARGET], key.group) &&
            !note_explains(notes_find(&r->resolver->own->notes, key), at->target);
 }
 
@@ -454,6 +455,7 @@ void round_sync_groups(struct round *r)
                           r->lists[side].reason.text);
     }
     r->obstacle = r->delay;
+    r->has_failed_over = r->is_final && r->settings->spec.is_way_back && round_detect_failover(r);
     e = selection_apply(r->settings, r->resolver->own, &r->lists[REPLICATOR_SOURCE], &r->arena, &r->selected,
                         &reason);
     for (size_t i = 0; !e && i < r->selected.n; i += BATCH_GROUPS)

@@ -46,6 +46,7 @@ struct round {
     struct map checked_topics; /* those that they read, and the replicated ones whose producers switch */
     struct why obstacle;       /* the first delay that concerns them */
     struct why staying;        /* a group that does not switch, but reads a topic whose producers do */
+    bool has_failed_over;      /* see round_detect_failover */
 };
 
 void round_done(struct round *r);
@@ -61,6 +62,9 @@ void round_sync_groups(struct round *r);
 err_t round_release_groups(const struct round *r, struct why *reterr);
 /* Whether the group has passed a cutover check of an opposite replicator that copies the partition. */
 bool round_was_released_there(const struct round *r, struct note_key key);
+/* Whether clients have moved to the source without a check: it has records of its own, but no group has been
+ * released to it. */
+bool round_detect_failover(const struct round *r);
 /* Whether a switching client uses the source topic. */
 bool round_checks_topic(const struct round *r, struct str topic);
 /* As topology_next, over the partitions of `checked_topics`. */

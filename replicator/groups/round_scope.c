@@ -24,6 +24,20 @@ bool round_was_released_there(const struct round *r, struct note_key key)
     return false;
 }
 
+bool round_detect_failover(const struct round *r)
+{
+    struct partition_runs runs;
+
+    for (size_t i = 0; i < r->resolver->opposites.n; i++)
+        if (r->resolver->opposites.items[i]->notes.released.n)
+            return false;
+    for (const struct replicated_partition *p = NULL; (p = topology_next(r->resolver->topology, p));)
+        if (!resolver_get_runs(r->resolver, p, &runs, NULL) &&
+            runs.directions.forward.position->open.target_end)
+            return true;
+    return false;
+}
+
 bool round_checks_topic(const struct round *r, struct str topic)
 {
     return map_get_str(&r->checked_topics, topic) || settings_switches_topic(r->settings, topic);

@@ -46,7 +46,7 @@ err_t span_find_forgotten(const struct directions *d, enum replicator_side side,
     for (int mapping = 0; mapping <= (int)d->reverse_n; mapping++) {
         const struct mapping *m = directions_get_mapping(d, mapping);
         const struct position_history *h = &m->position->history;
-        int64_t from = max_i64(h->first_copy, side == REPLICATOR_SOURCE ? h->earlier_end : 0), to = 0;
+        int64_t from = max_i64(h->first_copy, h->earlier_end), to = 0;
         err_t e = mapping_get_written_side(mapping) == side ? mapping_find_known_target(m, &to) : ERR_OK;
 
         if (e)

@@ -35,8 +35,8 @@ err_t span_find(const struct directions *d, int mapping, enum replicator_side si
  * INT64_MAX. */
 err_t span_find_lowest_twin(const struct directions *d, enum replicator_side side, int64_t offset,
                             int64_t *ret);
-/* Returns where `side` can have copies whose runs were deleted, because the originals are gone. At the
- * source, this leaves out the copies of an earlier target topic, which the target needs again. */
+/* Returns where `side` can have copies whose runs were deleted, because the originals are gone. This leaves
+ * out the copies from a topic that was deleted. */
 err_t span_find_forgotten(const struct directions *d, enum replicator_side side, struct offset_range *ret);
 
 struct origin_verdict {

@@ -35,6 +35,7 @@ static const struct {
                           "has a key that the source has deleted. The target has missed its tombstone." },
     [FAULT_FOREIGN] = { RISK_FOREIGN_RECORDS,
                         "was not written by this replicator, and the source does not have it." },
+    [FAULT_ORPHAN] = { RISK_FOREIGN_RECORDS, "is from before the source topic was deleted." },
     [FAULT_DUPLICATE] = { RISK_FOREIGN_RECORDS,
                           "came from the source, but not through this replicator, so records can be there "
                           "twice. Delete any second replicator." },
@@ -191,7 +192,7 @@ static void report_faults(struct verifier *v, const struct replicated_partition 
     if (a->faults[FAULT_DIFFERENT] >= 0)
         verify_report(v, RISK_MISSING_RECORDS,
                       "The record at offset %lld of %.*s-%d is not the same at the target: it differs in its "
-                      "%s. One side's topic was recreated, or has lost records.%s",
+                      "%s. A topic was recreated, has lost records, or has LogAppendTime.%s",
                       (long long)a->faults[FAULT_DIFFERENT], PARTITION_ARG(p), a->difference, remedy);
     for (int i = FAULT_DIFFERENT + 1; i < AUDIT_FAULTS; i++) {
         /* The starting position was chosen, but a compacted topic is a table that needs all of its keys. */

@@ -11,8 +11,9 @@ from sites import Site
 OWN_CONFIGURATIONS = {"topicReplication": {"copyTopicConfigurations": False}}
 
 
-def ask_cutover(number=1, quiet_ms=300):
-    return {"cutover": {"id": number, "quietMs": quiet_ms}}
+def ask_cutover(number=1, quiet_ms=300, **options):
+    return {"cutover": {"id": number, "quietMs": quiet_ms, **dict.fromkeys(("topics", "groups", "full", "accept")),
+                        **options}}
 
 
 @contextlib.contextmanager
@@ -167,6 +168,10 @@ def tolerates_compaction_at_the_target():
             write(source, "t", [Record(b"last", b"")])
             until(lambda: len(read(target, "t")) == 6, 30, "the target is compacted", 0.1)
             replicator.update(ask_cutover())
+            wait_for_phase(replicator, "FAILED", "compacted only at the target", "offset 0 of t-0")
+            source.configure_topic("t", {"cleanup.policy": "compact"})
+            assert wait_for_phase(replicator, "READY")["recordsCompared"] == 6
+            replicator.update(ask_cutover(2, full=True))
             assert wait_for_phase(replicator, "READY")["recordsCompared"] == 6
 
 

@@ -8,6 +8,9 @@ from site_records import Writer, make_records
 GROUP_PROBLEM = "GroupSyncError.Offsets"
 ENHANCED = {"consumerGroupReplication": {"consumerGroupOffsetSyncMode": "ENHANCED"}}
 COORDINATOR_NOT_READY = (14, 15, 16)
+GROUP_ID_NOT_FOUND = 69
+WAY_BACK = {"wayBack": True,
+            "topicReplication": {"copyTopicConfigurations": False, "copyAccessControlListsForTopics": False}}
 
 
 def call_coordinator(site, group, api, message, version, list_errors):
@@ -41,6 +44,13 @@ def read_commit(site, group, topic, partition=0):
 def read_offset(site, group, topic, partition=0):
     """Returns -1 if there is none."""
     return read_commit(site, group, topic, partition)["committed_offset"]
+
+
+def delete_group(site, group):
+    """The site must have one broker. A missing group is no error."""
+    read_offset(site, group, "any")
+    result = site.call("DeleteGroups", {"groups_names": [group]}, version=2)["results"][0]
+    assert result["error_code"] in (0, GROUP_ID_NOT_FOUND), result
 
 
 def wait_for_offset(replicator, group, topic, expected, partition=0):
