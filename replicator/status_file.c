@@ -46,6 +46,19 @@ static json_t *list_problems(struct status_history *h, const json_t *all, json_t
     return list;
 }
 
+static void add_handover(json_t *status, const json_t *post)
+{
+    json_t *topics = json_deep_copy(json_object_get(status, "topics")), *topic;
+    json_t *blocks = json_object_get(post, "blocks"), *previews = json_object_get(post, "previews");
+    size_t i;
+
+    json_array_foreach (topics, i, topic)
+        json_object_set(topic, "finish", json_object_get(previews, json_get_text_or_empty(topic, "name")));
+    json_object_update_new(status, json_pack("{s:o*, s:o, s:O*}", "topics", topics, "blocks",
+                                             blocks ? json_incref(blocks) : json_object(), "finish",
+                                             json_object_get(post, "finish")));
+}
+
 json_t *status_compose(struct status_history *h, struct board *board, const char *config_error)
 {
     json_t *parts[BOARD_SLOTS], *all = json_array(), *status, *groups;
@@ -60,6 +73,8 @@ json_t *status_compose(struct status_history *h, struct board *board, const char
         if (slot == BOARD_COPY || json_is_true(json_object_get(status, "verified")))
             json_array_extend(all, json_object_get(parts[slot], "problems"));
     json_object_del(status, "verified");
+    json_object_del(status, "origins");
+    add_handover(status, parts[BOARD_TOPICS]);
     json_object_set_new(status, "problems", list_problems(h, all, json_object_get(status, "atMs")));
     json_object_set_new(status, "problemCount", json_integer((json_int_t)json_array_size(all)));
     groups = json_object_get(parts[BOARD_GROUPS], "groups");

@@ -63,6 +63,7 @@ enum { REPLICATOR_PROBLEMS_MAX = 200 };
     X(TOPIC_CREATION, "TopicSyncError.Creation")                                                             \
     X(TOPIC_CONFIGURATION, "TopicSyncError.Configuration")                                                   \
     X(TOPIC_ACLS, "TopicSyncError.AccessControlLists")                                                       \
+    X(TARGET_BLOCKED, "TopicSyncError.TargetBlocked")                                                        \
     X(CHANGE_WITHHELD, "TopicSyncError.ChangeWithheld")                                                      \
     X(GROUP_OFFSETS, "GroupSyncError.Offsets")
 

@@ -5,10 +5,12 @@
  *   BOARD_COPY    the status (api/replicator/status.h) without `groups` and `cutover`, and with only the
  *                 copier's problems. `topics` lists what the target needs, even before it exists there.
  *                 `verified` is true while the ids of both clusters are known to be the configured ones and
- *                 the process is not fenced. The other threads change nothing while it is false.
+ *                 the process is not fenced. The other threads change only write blocks while it is false.
  *                 `origins` has its questions (replicator/state/origin.h).
  *   BOARD_TOPICS  {problems, limits: {<target topic>: limits}, inquiries: {<source topic>: id}}. The copier
- *                 writes to a topic, including the state topic, only once it is in `limits`.
+ *                 writes to a topic, including the state topic, only once it is in `limits`, and not while
+ *                 `maxMessageBytes` is 0. `blocks` and `finish` are those of api/replicator/handover.h, and
+ *                 `previews` has the `finish` of each source topic.
  *   BOARD_GROUPS  {problems, groups, cutover, origins, ownRecords: {<source topic>: {id, found}}}
  *
  *   limits  {maxMessageBytes, minInSyncReplicas, source: log, target: log}; `source` only if it is readable

@@ -95,3 +95,19 @@ void acl_keep_missing(struct kf_create_acls_request *wanted, const struct kf_des
     if (seen)
         *seen = still_seen;
 }
+
+static bool matches_topic(const struct kf_describe_acls_response_describe_acls_resource *r, struct str topic)
+{
+    if (r->pattern_type == TOPIC_ACL_PREFIXED && topic.n > r->resource_name.n)
+        topic.n = r->resource_name.n;
+    return str_eq(r->resource_name, topic) || (is_literal_topic(r) && str_is(r->resource_name, "*"));
+}
+
+bool acl_is_risky(const struct kf_create_acls_request_acl_creation *acl,
+                  const struct kf_describe_acls_response *target)
+{
+    for (int32_t i = 0; i < target->resources_n; i++)
+        if (target->resources[i].acls_n && matches_topic(&target->resources[i], acl->resource_name))
+            return acl->permission_type != TOPIC_ACL_ALLOW;
+    return true;
+}

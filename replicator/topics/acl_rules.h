@@ -10,7 +10,7 @@
 #include "common/map.h"
 
 /* Kafka's numbers. */
-enum { TOPIC_ACL_RESOURCE = 2, TOPIC_ACL_LITERAL = 3 };
+enum { TOPIC_ACL_RESOURCE = 2, TOPIC_ACL_LITERAL = 3, TOPIC_ACL_PREFIXED = 4 };
 enum { TOPIC_ACL_ALL = 2, TOPIC_ACL_READ = 3, TOPIC_ACL_WRITE = 4 };
 enum { TOPIC_ACL_DENY = 2, TOPIC_ACL_ALLOW = 3 };
 
@@ -25,5 +25,10 @@ struct kf_create_acls_request acl_translate(const struct kf_describe_acls_respon
  * created again: with two opposite replicators, an ACL that a user deletes would return from its own copy. */
 void acl_keep_missing(struct kf_create_acls_request *wanted, const struct kf_describe_acls_response *target,
                       struct map *seen);
+
+/* Whether the ACL could lock clients out: it denies, or it is the first to match its topic, which ends the
+ * effect of allow.everyone.if.no.acl.found. `target` has the topic ACLs of all pattern types. */
+bool acl_is_risky(const struct kf_create_acls_request_acl_creation *acl,
+                  const struct kf_describe_acls_response *target);
 
 #endif

@@ -92,6 +92,26 @@ static void an_acl_that_was_deleted_at_the_target_returns_only_if_the_source_add
     map_done(&seen);
 }
 
+static bool is_risky(int8_t permission, const char *at_target)
+{
+    OWNED_ARENA a = { 0 };
+    struct kf_describe_acls_response target = parse_acls(at_target, &a);
+    struct kf_create_acls_request_acl_creation acl = { .resource_name = str_of("ab"),
+                                                       .permission_type = permission };
+
+    return acl_is_risky(&acl, &target);
+}
+
+static void a_denial_and_a_first_acl_are_risky(void **state)
+{
+    (void)state;
+    assert_true(is_risky(TOPIC_ACL_DENY, "ab LITERAL u ALLOW READ"));
+    assert_true(is_risky(TOPIC_ACL_ALLOW, "a LITERAL u ALLOW READ;abc PREFIXED u ALLOW READ"));
+    assert_false(is_risky(TOPIC_ACL_ALLOW, "ab LITERAL u ALLOW READ"));
+    assert_false(is_risky(TOPIC_ACL_ALLOW, "a PREFIXED u ALLOW READ"));
+    assert_false(is_risky(TOPIC_ACL_ALLOW, "* LITERAL u ALLOW READ"));
+}
+
 TEST_MAIN(TEST(only_literal_acls_of_replicated_topics_are_copied), TEST(permission_to_write_is_not_copied),
-          TEST(what_the_target_allows_is_not_created_again),
+          TEST(what_the_target_allows_is_not_created_again), TEST(a_denial_and_a_first_acl_are_risky),
           TEST(an_acl_that_was_deleted_at_the_target_returns_only_if_the_source_adds_it_again))

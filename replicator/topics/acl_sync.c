@@ -5,6 +5,7 @@
 #include "api/kafka/errors.h"
 #include "common/log.h"
 #include "replicator/topics/acl_rules.h"
+#include "replicator/topics/guard.h"
 
 enum { BATCH_ACLS_MAX = 1000 };
 
@@ -43,7 +44,7 @@ static const struct kf_describe_acls_response *describe_acls(struct topic_table 
 {
     static const struct kf_describe_acls_response unsupported = { .error_code = KF_ERR_SECURITY_DISABLED };
     struct kf_describe_acls_request request = { .resource_type_filter = TOPIC_ACL_RESOURCE,
-                                                .pattern_type_filter = TOPIC_ACL_LITERAL,
+                                                .pattern_type_filter = ACL_PART_ANY,
                                                 .operation = ACL_PART_ANY,
                                                 .permission_type = ACL_PART_ANY };
     const void *response;
@@ -55,15 +56,23 @@ static const struct kf_describe_acls_response *describe_acls(struct topic_table 
     return e ? NULL : response;
 }
 
+static const char *describe_acl(const struct kf_create_acls_request_acl_creation *acl, struct arena *a)
+{
+    return arena_printf(a, "%s %s for %.*s from host %.*s",
+                        acl_part_name(ACL_PART_PERMISSION, acl->permission_type),
+                        acl_part_name(ACL_PART_OPERATION, acl->operation), STR_ARG(acl->principal),
+                        STR_ARG(acl->host));
+}
+
 static void report_refused_acl(struct synced_topic *topic,
                                const struct kf_create_acls_request_acl_creation *acl, const char *reason)
 {
+    OWNED_ARENA a = { 0 };
+
     if (!topic->problems[STEP_ACLS])
         problem_set(&topic->problems[STEP_ACLS], PROBLEM_TOPIC_ACLS, topic->name,
-                    "The target cluster refuses the ACL %s %s for %.*s from host %.*s on topic %s: %s.",
-                    acl_part_name(ACL_PART_PERMISSION, acl->permission_type),
-                    acl_part_name(ACL_PART_OPERATION, acl->operation), STR_ARG(acl->principal),
-                    STR_ARG(acl->host), topic->target_name, reason);
+                    "The target cluster refuses the ACL %s on topic %s: %s.", describe_acl(acl, &a),
+                    topic->target_name, reason);
 }
 
 /* Returns false if the target did not answer. */
@@ -131,13 +140,46 @@ static struct kf_create_acls_request translate_acls(const struct topic_table *t,
     return wanted;
 }
 
+/* A topic's ACLs are withheld together, because an Allow without its Deny would grant too much. */
+static void add_permitted_acls(struct topic_table *t, struct synced_topic *topic,
+                               const struct kf_create_acls_request *missing,
+                               const struct kf_describe_acls_response *target,
+                               struct kf_create_acls_request *permitted)
+{
+    int32_t first = permitted->creations_n;
+    bool is_risky = false;
+    OWNED_ARENA a = { 0 };
+    OWNED_BUF text = { 0 };
+
+    for (int32_t i = 0; i < missing->creations_n; i++) {
+        const struct kf_create_acls_request_acl_creation *acl = &missing->creations[i];
+
+        if (!str_is(acl->resource_name, topic->target_name))
+            continue;
+        is_risky = is_risky || acl_is_risky(acl, target);
+        buf_printf(&text, "%s %s", text.n ? ";" : "add ACLs that can lock out clients:",
+                   describe_acl(acl, &a));
+        permitted->creations[permitted->creations_n++] = *acl;
+    }
+    if (!is_risky)
+        hold_clear(&topic->holds[STEP_ACLS]);
+    else if (!guard_permit_change(t, topic, STEP_ACLS, CHANGE_RISKY_ACLS, buf_text(&text)))
+        permitted->creations_n = first;
+}
+
+static void clear_holds(struct topic_table *t)
+{
+    for (size_t i = 0; i < t->topics_n; i++)
+        hold_clear(&t->topics[i]->holds[STEP_ACLS]);
+}
+
 /* Returns false if a cluster did not answer. */
 static bool copy_acls(struct topic_table *t)
 {
     static const struct kf_describe_acls_response none;
     OWNED_ARENA a = { 0 };
     const struct kf_describe_acls_response *source = describe_acls(t, REPLICATOR_SOURCE, &a), *target;
-    struct kf_create_acls_request wanted;
+    struct kf_create_acls_request wanted, permitted = { 0 };
 
     if (!source)
         return false;
@@ -146,6 +188,8 @@ static bool copy_acls(struct topic_table *t)
     if (!target)
         return false;
     clear_problems(t);
+    if (source->error_code || target->error_code)
+        clear_holds(t);
     if (source->error_code && source->error_code != KF_ERR_SECURITY_DISABLED) {
         report_cluster_error(t, REPLICATOR_SOURCE, "Describe", source->error_code, source->error_message, &a);
         return true;
@@ -155,7 +199,10 @@ static bool copy_acls(struct topic_table *t)
         return true;
     }
     acl_keep_missing(&wanted, target, t->context.has_identical_names ? &t->seen_acls : NULL);
-    return create_acls(t, &wanted);
+    permitted.creations = arena_array(&a, (size_t)wanted.creations_n + 1, sizeof(*permitted.creations));
+    for (size_t i = 0; i < t->topics_n; i++)
+        add_permitted_acls(t, t->topics[i], &wanted, target, &permitted);
+    return create_acls(t, &permitted);
 }
 
 void sync_acls(struct topic_table *t, bool is_due)
@@ -165,11 +212,15 @@ void sync_acls(struct topic_table *t, bool is_due)
     for (size_t i = 0; i < t->topics_n; i++) {
         has_topics |= t->topics[i]->partitions > 0;
         is_due |= t->topics[i]->partitions && !t->topics[i]->has_synced_acls;
+        is_due |= guard_is_due(t, t->topics[i], STEP_ACLS);
     }
-    if (!is_enabled || !has_topics)
+    if (!is_enabled || !has_topics) {
         clear_problems(t);
-    else if (!is_due || !t->is_source_reachable || !copy_acls(t))
+        clear_holds(t);
+    } else if (!is_due || !t->is_source_reachable || !copy_acls(t)) {
         return;
+    }
     for (size_t i = 0; i < t->topics_n; i++)
-        t->topics[i]->has_synced_acls = is_enabled && t->topics[i]->partitions;
+        t->topics[i]->has_synced_acls =
+            is_enabled && t->topics[i]->partitions && !t->topics[i]->holds[STEP_ACLS].is_waiting;
 }

@@ -4,7 +4,7 @@
 
 #include "replicator/topics/topic_table.h"
 
-/* Does nothing unless `is_due` or a topic is new. */
+/* Does nothing unless `is_due`, a topic is new, or withheld ACLs may now be permitted. */
 void sync_acls(struct topic_table *t, bool is_due);
 
 #endif

@@ -1,10 +1,17 @@
 #include "replicator/topics/config_rules.h"
 
 #include "api/config/config_keys.h"
+#include "api/replicator/handover.h"
 #include "common/map_values.h"
 #include "common/mem.h"
 
 #define UNLIMITED "9223372036854775807"
+#define TIMESTAMP_TYPE "message.timestamp.type"
+#define OLD_BOUND "message.timestamp.difference.max.ms"
+
+/* Kafka 3.6 added the first two, and 4.0 removed the last. */
+static const char *const bounds[] = { "message.timestamp.before.max.ms", "message.timestamp.after.max.ms",
+                                      OLD_BOUND };
 
 enum {
     PREFIXED_INTERVAL_MS = 30000,
@@ -57,6 +64,13 @@ static struct topic_setting find_setting(const struct topic_config *c, const cha
 const char *topic_config_find(const struct topic_config *c, const char *name)
 {
     return find_setting(c, name).value;
+}
+
+const char *topic_config_find_override(const struct topic_config *c, const char *name)
+{
+    struct topic_setting s = find_setting(c, name);
+
+    return s.is_override ? s.value : NULL;
 }
 
 static void add_override(struct topic_config *c, const char *name, const char *value, struct arena *a)
@@ -156,7 +170,7 @@ struct topic_config config_plan_state_topic(int16_t replicas, struct arena *a)
     struct topic_config c = { 0 };
 
     add_override(&c, "cleanup.policy", "compact", a);
-    add_override(&c, "message.timestamp.type", "CreateTime", a);
+    add_override(&c, TIMESTAMP_TYPE, "CreateTime", a);
     add_override(&c, "unclean.leader.election.enable", "false", a);
     add_override(&c, "segment.bytes", "16777216", a);
     add_override(&c, "segment.ms", "600000", a);
@@ -172,21 +186,57 @@ bool config_is_only_compacted(const struct topic_config *c)
     return policy && config_list_has(policy, "compact") && !config_list_has(policy, "delete");
 }
 
+/* Any type and any one bound are enough, so that a finished topic is usually still recognized. */
+bool config_is_of_a_copy(const struct topic_config *c)
+{
+    for (size_t i = 0; i < ARRAY_LEN(bounds); i++)
+        if (is_same(topic_config_find_override(c, bounds[i]), UNLIMITED))
+            return topic_config_find_override(c, TIMESTAMP_TYPE);
+    return false;
+}
+
+bool config_is_blocked(const struct topic_config *c)
+{
+    return is_same(topic_config_find_override(c, BLOCK_LIMIT_NAME), BLOCK_LIMIT_VALUE) &&
+           is_same(topic_config_find_override(c, BLOCK_CODEC_NAME), BLOCK_CODEC_VALUE);
+}
+
+/* The limit alone decides, because half of a block must not be copied either. */
+static bool is_part_of_block(const struct topic_config *c, const char *name)
+{
+    return (is_same(name, BLOCK_LIMIT_NAME) || is_same(name, BLOCK_CODEC_NAME)) &&
+           is_same(topic_config_find_override(c, BLOCK_LIMIT_NAME), BLOCK_LIMIT_VALUE);
+}
+
+bool config_is_risky(const struct config_context *x, const struct topic_setting *change,
+                     const struct topic_config *target)
+{
+    /* The setting before and after the change. */
+    struct pair p = { find_setting(target, change->name),
+                      change->value ? *change : find_setting(x->reference, change->name) };
+
+    if (!decides_what_is_kept(change->name) && !is_same(change->name, "max.compaction.lag.ms"))
+        return false;
+    if (!p.source.value || !p.target.value || (!change->value && p.target.is_override))
+        return true; /* one of the values is unknown */
+    if (is_policy(change->name))
+        return adds_policy(&p, "delete") || adds_policy(&p, "compact");
+    return parse_limit(p.target.value) < parse_limit(p.source.value);
+}
+
 struct topic_config config_plan_creation(const struct config_context *x, const struct topic_config *source,
                                          struct arena *a)
 {
-    /* Kafka 3.6 added the first two, and 4.0 removed the last. */
-    static const char *const bounds[] = { "message.timestamp.before.max.ms", "message.timestamp.after.max.ms",
-                                          "message.timestamp.difference.max.ms" };
     struct topic_config c = { 0 };
 
     for (size_t i = 0; i < source->n; i++) {
         const struct topic_setting *s = &source->items[i];
 
-        if (is_copied(s->name) && (s->is_override || needs_override(x, s)))
+        if (is_copied(s->name) && !is_part_of_block(source, s->name) &&
+            (s->is_override || needs_override(x, s)))
             add_override(&c, s->name, s->value, a);
     }
-    add_override(&c, "message.timestamp.type", "CreateTime", a);
+    add_override(&c, TIMESTAMP_TYPE, "CreateTime", a);
     for (size_t i = 0; i < ARRAY_LEN(bounds); i++)
         if (topic_config_find(x->reference, bounds[i]))
             add_override(&c, bounds[i], UNLIMITED, a);
@@ -258,8 +308,8 @@ static struct entry *observe_pair(const struct config_context *x, struct config_
         e = mem_new(struct entry);
         (void)map_set(&h->by_name, p->source.name, strlen(p->source.name), e);
         set_origin(x, e, p, ORIGIN_UNKNOWN);
-        /* The target must not delete the first copied records only because of its brokers' defaults. */
-        if (h->is_own_topic || (!p->target.is_override && target_keeps_less(p)))
+        /* The target must not delete the first copied records. */
+        if (h->is_own_topic || target_keeps_less(p))
             e->due_ms = x->now_ms;
     }
     record_sighting(&e->source, &p->source);
@@ -295,7 +345,8 @@ struct topic_config config_plan_changes(const struct config_context *x, struct c
         enum action action;
         struct entry *e;
 
-        if (!is_copied(p.source.name))
+        if (!is_copied(p.source.name) || is_part_of_block(source, p.source.name) ||
+            is_part_of_block(target, p.source.name))
             continue;
         e = observe_pair(x, h, &p);
         action = choose_action(x, e->origin, &p);
@@ -326,4 +377,49 @@ void config_history_done(struct config_history *h)
     }
     map_done(&h->by_name);
     *h = (struct config_history){ 0 };
+}
+
+static void add_difference(struct topic_config *changes, const struct topic_config *target, const char *name,
+                           const char *value, struct arena *a)
+{
+    const char *current = topic_config_find(target, name);
+
+    if (value && current && !is_same(value, current))
+        add_override(changes, name, value, a);
+}
+
+struct topic_config config_plan_finish(const struct topic_config *source, const struct topic_config *target,
+                                       struct arena *a)
+{
+    const char *old_bound = topic_config_find(source, OLD_BOUND);
+    struct topic_config changes = { 0 };
+
+    add_difference(&changes, target, TIMESTAMP_TYPE, topic_config_find(source, TIMESTAMP_TYPE), a);
+    for (size_t i = 0; i < ARRAY_LEN(bounds); i++) {
+        const char *value = topic_config_find(source, bounds[i]);
+
+        /* The old setting applies in each direction that has no limit of its own. */
+        if (old_bound && (!value || is_same(value, UNLIMITED)))
+            value = old_bound;
+        add_difference(&changes, target, bounds[i], value, a);
+    }
+    return changes;
+}
+
+struct topic_config config_list_left(const struct topic_config *source, const struct topic_config *target,
+                                     struct arena *a)
+{
+    struct topic_config left = { 0 };
+
+    for (size_t i = 0; i < source->n; i++) {
+        const struct topic_setting *s = &source->items[i];
+        const char *current = topic_config_find(target, s->name);
+        bool is_finished = strstr(s->name, "message.timestamp.") && (current || is_same(s->name, OLD_BOUND));
+
+        /* Throttles name the source's brokers. */
+        if (s->is_override && !is_same(s->value, current) && !is_finished &&
+            !is_part_of_block(source, s->name) && !strstr(s->name, ".throttled."))
+            topic_config_add(&left, *s, a);
+    }
+    return left;
 }

@@ -10,7 +10,10 @@
  * - A change is copied after the opposite replicator has had time to see it, so that it recognizes the copy.
  * - The settings that decide which records are kept become equal, so that neither side raises the other's.
  * - A difference of unknown origin, as after a restart, waits for the opposite replicator to remove it. The
- *   two wait for different times, so that they do not exchange their values. */
+ *   two wait for different times, so that they do not exchange their values. A target that would lose
+ *   records does not wait.
+ *
+ * The settings of a write block are neither copied nor overwritten. guard_rules.h can withhold a change. */
 #ifndef KLAMM_REPLICATOR_TOPICS_CONFIG_RULES_H
 #define KLAMM_REPLICATOR_TOPICS_CONFIG_RULES_H
 
@@ -49,6 +52,7 @@ struct config_history {
 void topic_config_add(struct topic_config *c, struct topic_setting setting, struct arena *a);
 /* NULL if absent. */
 const char *topic_config_find(const struct topic_config *c, const char *name);
+const char *topic_config_find_override(const struct topic_config *c, const char *name);
 
 /* How often config_plan_changes must be called for each topic. */
 int64_t config_choose_interval_ms(bool has_identical_names);
@@ -56,6 +60,13 @@ int64_t config_choose_interval_ms(bool has_identical_names);
 struct topic_config config_plan_state_topic(int16_t replicas, struct arena *a);
 /* Whether the cleanup policy keeps the last value of each key forever. */
 bool config_is_only_compacted(const struct topic_config *c);
+/* Whether the topic has the timestamp overrides with which replicators create topics. */
+bool config_is_of_a_copy(const struct topic_config *c);
+/* Whether the topic has a write block (api/replicator/handover.h). */
+bool config_is_blocked(const struct topic_config *c);
+/* Whether the change could make the target delete or reject records. */
+bool config_is_risky(const struct config_context *x, const struct topic_setting *change,
+                     const struct topic_config *target);
 
 /* The settings of a new target topic. `source` is empty if configurations are not copied. */
 struct topic_config config_plan_creation(const struct config_context *x, const struct topic_config *source,
@@ -68,5 +79,12 @@ struct topic_config config_plan_changes(const struct config_context *x, struct c
 void config_history_confirm(struct config_history *h, const struct topic_setting *change);
 /* Leaves the zero struct. */
 void config_history_done(struct config_history *h);
+
+/* The changes that make the target treat timestamps as the source does. */
+struct topic_config config_plan_finish(const struct topic_config *source, const struct topic_config *target,
+                                       struct arena *a);
+/* The source's other overrides whose values the target lacks. */
+struct topic_config config_list_left(const struct topic_config *source, const struct topic_config *target,
+                                     struct arena *a);
 
 #endif

@@ -244,7 +244,7 @@ static void an_existing_target_is_protected_from_its_defaults(void **state)
     for (int identical = 0; identical < 2; identical++) {
         struct world w;
 
-        start_world(&w, identical, "cleanup.policy=compact retention.ms=30", "");
+        start_world(&w, identical, "cleanup.policy=compact retention.ms=30", "retention.ms:1");
         pass_seconds(&w, 1);
         check_setting(&w.b, "cleanup.policy", ":compact");
         check_setting(&w.b, "retention.ms", ":30");
@@ -350,11 +350,11 @@ static void a_restarted_replicator_waits_for_the_opposite_one(void **state)
     (void)state;
     start_two_ways(&w, "retention.ms:5", "retention.ms:5", 3);
     pass_seconds(&w, 20);
-    set_override(&w.b, "retention.ms", "2");
+    set_override(&w.b, "retention.ms", "6");
     config_history_done(&w.forward.history);
     pass_seconds(&w, 300);
-    check_setting(&w.a, "retention.ms", ":2");
-    check_setting(&w.b, "retention.ms", ":2");
+    check_setting(&w.a, "retention.ms", ":6");
+    check_setting(&w.b, "retention.ms", ":6");
     end_world(&w);
 }
 
@@ -380,10 +380,66 @@ static void differences_of_unknown_origin_end_with_one_write(void **state)
         start_two_ways(&w, "segment.ms:1", "segment.ms:2 retention.ms:1", phase);
         pass_seconds(&w, 600);
         check_setting(&w.b, "segment.ms", ":1");
-        check_setting(&w.a, "retention.ms", ":1");
+        check_setting(&w.a, "retention.ms", "=7");
+        check_setting(&w.b, "retention.ms", ":7");
         assert_int_equal(w.writes, 2);
         end_world(&w);
     }
+}
+
+static void changes_that_keep_less_are_risky(void **state)
+{
+    static const struct {
+        const char *target, *name, *value;
+        bool is_risky;
+    } cases[] = {
+        { "retention.ms:-1", "retention.ms", "9", true },
+        { "retention.ms:9", "retention.ms", "-1", false },
+        { "retention.ms:9", "retention.ms", NULL, true },
+        { "retention.ms:5", "retention.ms", NULL, false },
+        { "max.compaction.lag.ms=9", "max.compaction.lag.ms", "1", true },
+        { "cleanup.policy=delete", "cleanup.policy", "compact", true },
+        { "cleanup.policy:compact,delete", "cleanup.policy", "compact", false },
+        { "segment.ms=7", "segment.ms", "1", false },
+    };
+    OWNED_ARENA a = { 0 };
+    struct topic_config defaults = parse_config(DEFAULTS, &a);
+    struct config_context x = { .reference = &defaults };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct topic_config target = parse_config(cases[i].target, &a);
+        struct topic_setting change = { .name = cases[i].name, .value = cases[i].value };
+
+        assert_int_equal(config_is_risky(&x, &change, &target), cases[i].is_risky);
+    }
+}
+
+#define BLOCK "max.message.bytes:78 compression.type:gzip"
+
+static void a_write_block_is_neither_copied_nor_overwritten(void **state)
+{
+    struct world w;
+
+    (void)state;
+    check_creation(true, DEFAULTS BLOCK, DEFAULTS, CREATE_TIME);
+    start_two_ways(&w, BLOCK, "compression.type:lz4", 3);
+    pass_seconds(&w, 300);
+    assert_int_equal(w.writes, 0);
+    end_world(&w);
+}
+
+static void finishing_translates_the_old_timestamp_bound(void **state)
+{
+    OWNED_ARENA a = { 0 };
+    struct topic_config source =
+        parse_config("message.timestamp.difference.max.ms:5 min.insync.replicas:3 " BLOCK, &a);
+    struct topic_config target = parse_config(CREATE_TIME " message.timestamp.after.max.ms:9", &a);
+
+    (void)state;
+    assert_string_equal(print_config(config_plan_finish(&source, &target, &a), &a),
+                        "message.timestamp.after.max.ms:5");
+    assert_string_equal(print_config(config_list_left(&source, &target, &a), &a), "min.insync.replicas:3");
 }
 
 TEST_MAIN(TEST(a_new_topic_gets_the_overrides_that_are_not_specific_to_a_cluster),
@@ -396,6 +452,8 @@ TEST_MAIN(TEST(a_new_topic_gets_the_overrides_that_are_not_specific_to_a_cluster
           TEST(defaults_of_the_source_do_not_remove_overrides_of_the_target),
           TEST(a_prefixed_topic_returns_to_the_source_except_for_a_larger_message_size),
           TEST(a_change_that_is_not_confirmed_is_planned_again),
+          TEST(changes_that_keep_less_are_risky), TEST(a_write_block_is_neither_copied_nor_overwritten),
+          TEST(finishing_translates_the_old_timestamp_bound),
           TEST(opposite_replicators_never_undo_a_change),
           TEST(a_restarted_replicator_waits_for_the_opposite_one),
           TEST(a_change_survives_while_the_opposite_replicator_is_down),

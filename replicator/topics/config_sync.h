@@ -4,7 +4,11 @@
 
 #include "replicator/topics/topic_table.h"
 
-/* Examines all topics if `is_due`, and otherwise only new ones. Needs `t->context.reference`. */
+/* Examines all topics if `is_due`, and otherwise only those that are new or whose change may now be
+ * permitted. It surveys them (finish.h) even if nothing is copied. Needs `t->context.reference`. */
 void sync_configs(struct topic_table *t, bool is_due);
+/* Makes all of the changes or none, and returns Kafka's error code. */
+int16_t alter_topic(struct topic_table *t, enum replicator_side side, const char *name,
+                    struct topic_config changes, struct arena *a, struct str *ret_message);
 
 #endif

@@ -8,6 +8,7 @@
 #include "common/log.h"
 #include "common/mem.h"
 #include "replicator/topics/describe.h"
+#include "replicator/topics/guard.h"
 
 /* A KRaft controller refuses a request for more than 10,000 partitions. */
 enum { BATCH_PARTITIONS_MAX = 2000, DEFAULT_REPLICAS = -1, PROBING_MS = 3000 };
@@ -106,6 +107,7 @@ static void finish_order(const struct batch *b, struct order *o)
     o->is_finished = true;
     if (!o->error) {
         topic->history.is_own_topic = true;
+        guard_note_creation(topic);
         problem_clear(&topic->problems[STEP_CREATION]);
         log_event(LOG_INFO, "topic_created", "topic=%s partitions=%d replicas=%d", topic->target_name,
                   topic->wanted_partitions, b->replicas);
@@ -261,8 +263,20 @@ static bool create_topics(struct topic_table *t, struct synced_topic *const *top
     return true;
 }
 
+static bool permit_creation(struct topic_table *t, struct synced_topic *topic)
+{
+    bool exists = topic->presence == PRESENCE_EXISTS;
+    OWNED_MEM char *change =
+        exists ? mem_printf("increase its partitions from %d to %d, which moves keys and cannot be undone",
+                            topic->partitions, topic->wanted_partitions)
+               : mem_printf("create the topic with %d partition%s", topic->wanted_partitions,
+                            topic->wanted_partitions == 1 ? "" : "s");
+
+    return guard_permit_change(t, topic, STEP_CREATION, exists ? CHANGE_PARTITIONS : CHANGE_TOPIC, change);
+}
+
 /* Collects the next topics from `*at` that have this presence and lack partitions. */
-static size_t collect_batch(const struct topic_table *t, enum topic_presence presence, size_t *at,
+static size_t collect_batch(struct topic_table *t, enum topic_presence presence, size_t *at,
                             struct synced_topic *ret[BATCH_TOPICS_MAX])
 {
     int64_t partitions = 0;
@@ -276,7 +290,8 @@ static size_t collect_batch(const struct topic_table *t, enum topic_presence pre
         partitions += topic->wanted_partitions - topic->partitions;
         if (n && partitions > BATCH_PARTITIONS_MAX)
             break;
-        ret[n++] = topic;
+        if (permit_creation(t, topic))
+            ret[n++] = topic;
     }
     return topic_table_is_stopping(t) ? 0 : n;
 }

@@ -2,7 +2,7 @@
  *
  * A topic gets three replicas if the cluster can place them, also while a broker is down; else as many as
  * there are brokers; else the cluster's default. Settings that the cluster refuses are left out. Requests do
- * not change a topic's `presence`: the next metadata shows their result. */
+ * not change a topic's `presence`: the next metadata shows their result. guard.h can withhold them. */
 #ifndef KLAMM_REPLICATOR_TOPICS_CREATION_H
 #define KLAMM_REPLICATOR_TOPICS_CREATION_H
 

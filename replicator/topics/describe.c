@@ -43,6 +43,13 @@ struct description *describe_topics(struct topic_table *t, enum replicator_side 
                                     struct synced_topic *const *topics, size_t n, const char *const *keys,
                                     struct arena *a)
 {
+    return describe_topics_at(t, side, KF_ANY_BROKER, topics, n, keys, a);
+}
+
+struct description *describe_topics_at(struct topic_table *t, enum replicator_side side, int32_t broker,
+                                       struct synced_topic *const *topics, size_t n, const char *const *keys,
+                                       struct arena *a)
+{
     struct kf_describe_configs_request_describe_configs_resource resource = build_resource(keys, a);
     struct kf_describe_configs_request request = { .resources_n = (int32_t)n };
     struct description *descriptions = arena_array(a, n + 1, sizeof(*descriptions));
@@ -56,7 +63,7 @@ struct description *describe_topics(struct topic_table *t, enum replicator_side 
     }
     if (!n)
         return descriptions;
-    if (kf_cluster_call(t->sessions[side], KF_ANY_BROKER, KF_API_DESCRIBE_CONFIGS, -1, &request, a,
+    if (kf_cluster_call(t->sessions[side], broker, KF_API_DESCRIBE_CONFIGS, -1, &request, a,
                         (const void **)&response, NULL))
         return NULL;
     for (int32_t r = 0; r < response->results_n; r++)

@@ -15,8 +15,10 @@ static void record_existence(struct synced_topic *topic,
     topic->presence = PRESENCE_EXISTS;
     topic->id = m->topic_id;
     topic->partitions = m->partitions_n;
-    if (topic->partitions >= topic->wanted_partitions || !topic->name)
+    if (topic->partitions >= topic->wanted_partitions || !topic->name) {
         problem_clear(&topic->problems[STEP_CREATION]);
+        hold_clear(&topic->holds[STEP_CREATION]);
+    }
 }
 
 static void report_hidden_topic(struct synced_topic *topic)
@@ -171,12 +173,21 @@ static void record_topic(const struct topic_table *t, struct synced_topic *topic
                     "Topic %s at the target has message.timestamp.type=LogAppendTime, so the copies lose "
                     "their timestamps. Set it to CreateTime.",
                     topic->target_name);
+    if (!config_is_blocked(target))
+        return;
+    /* The copier would otherwise offer to skip each record as too large. */
+    json_object_set_new(topic->limits, "maxMessageBytes", json_integer(0));
+    problem_set(&topic->problems[STEP_LIMITS], PROBLEM_TARGET_BLOCKED, topic->name,
+                "A cutover has blocked writes to topic %s at the target. Copying waits until the block is "
+                "lifted.",
+                topic->target_name);
 }
 
 static bool inspect_batch(struct topic_table *t, struct synced_topic *const *topics, size_t n)
 {
     static const char *const keys[] = { "max.message.bytes", "min.insync.replicas", "message.timestamp.type",
-                                        "cleanup.policy", "retention.ms", "delete.retention.ms", NULL };
+                                        "cleanup.policy", "retention.ms", "delete.retention.ms",
+                                        "compression.type", NULL };
     OWNED_ARENA a = { 0 };
     const struct description *d = describe_topics(t, REPLICATOR_TARGET, topics, n, keys, &a);
     const struct description *sources =

@@ -1,11 +1,14 @@
 #include "replicator/topics/topic_sync.h"
 
 #include "replicator/topics/acl_sync.h"
+#include "replicator/topics/blocks.h"
 #include "replicator/topics/config_sync.h"
 #include "replicator/topics/creation.h"
+#include "replicator/topics/finish.h"
+#include "replicator/topics/guard.h"
 #include "replicator/topics/inspection.h"
 
-enum { PAUSE_MIN_MS = 20, PAUSE_MAX_MS = 4000, ACL_INTERVAL_MS = 30000 };
+enum { PAUSE_MIN_MS = 20, PAUSE_MAX_MS = 4000, CONFIRMATION_MS = 200, ACL_INTERVAL_MS = 30000 };
 
 struct schedule {
     int64_t configs_ms, acls_ms; /* when each is due */
@@ -30,13 +33,15 @@ static void run_round(struct topic_table *t, struct schedule *s)
         create_state_topic(t);
     if (t->state.presence != PRESENCE_EXISTS || !inspect_state_topic(t, &a) || !t->context.reference)
         return;
-    create_missing_partitions(t);
+    guard_read_answers(t);
     if (t->is_source_reachable)
         create_missing_topics(t);
     sync_configs(
         t, take_turn(&s->configs_ms, now_ms, config_choose_interval_ms(t->context.has_identical_names)));
     if (topic_table_is_stopping(t))
         return;
+    create_missing_partitions(t);
+    finish_topics(t);
     sync_acls(t, take_turn(&s->acls_ms, now_ms, ACL_INTERVAL_MS));
     (void)inspect_limits(t);
     t->context.reference = NULL;
@@ -45,7 +50,7 @@ static void run_round(struct topic_table *t, struct schedule *s)
 /* The pause grows with the time for which the topic has been incomplete. */
 static int64_t choose_topic_pause(struct synced_topic *topic, int64_t now_ms)
 {
-    if (topic->limits && topic->partitions >= topic->wanted_partitions) {
+    if (topic->limits && topic->partitions >= topic->wanted_partitions && !topic->inquiry_ms) {
         topic->incomplete_since_ms = 0;
         return PAUSE_MAX_MS;
     }
@@ -71,16 +76,22 @@ static int64_t choose_pause(struct topic_table *t, const struct schedule *s)
 void topic_sync_run(struct board *board)
 {
     struct schedule schedule = { 0 };
-    struct topic_table table = { .board = board };
+    struct topic_table table = topic_table_make(board);
     uint64_t wakes = 0;
     int64_t pause_ms = 0;
 
     while (board_wait(board, &wakes, pause_ms)) {
+        bool is_verified = topic_table_refresh(&table), is_confirming = sync_blocks(&table);
+
+        if (json_object_size(table.blocks)) /* a silent target makes the round slow */
+            topic_table_post(&table);
         pause_ms = PAUSE_MAX_MS;
-        if (topic_table_refresh(&table)) {
+        if (is_verified) {
             run_round(&table, &schedule);
             pause_ms = choose_pause(&table, &schedule);
         }
+        if (is_confirming && pause_ms > CONFIRMATION_MS)
+            pause_ms = CONFIRMATION_MS;
         topic_table_post(&table);
     }
     topic_table_done(&table);

@@ -8,14 +8,21 @@
 #include "common/invariant.h"
 #include "common/json.h"
 #include "common/mem.h"
+#include "common/printable.h"
 #include "replicator/state/records.h"
 
-enum { OVERDUE_MS = 30000, MESSAGE_BYTES = 1024 };
+enum { OVERDUE_MS = 30000, MESSAGE_BYTES = 1024, RESULT_BYTES = 200 };
 
 void problem_clear(json_t **slot)
 {
     json_decref(*slot);
     *slot = NULL;
+}
+
+void hold_clear(struct change_hold *hold)
+{
+    problem_clear(&hold->problem);
+    hold->is_waiting = false;
 }
 
 void problem_set(json_t **slot, enum replicator_problem problem, const char *topic, const char *format, ...)
@@ -52,6 +59,28 @@ const char *describe_broker_error(int16_t code, struct str message, struct arena
     return arena_printf(a, "%s (%.*s)", kf_error_name(code), STR_ARG(message));
 }
 
+json_t *make_error_result(const char *text)
+{
+    char printable[RESULT_BYTES + 1];
+
+    printable_copy(str_of(text), RESULT_BYTES, printable);
+    return json_pack("{s:s}", "error", printable);
+}
+
+json_t *make_refusal_result(enum replicator_side side, const char *verb, int16_t code, struct str message)
+{
+    const char *cluster = side == REPLICATOR_SOURCE ? "source" : "target";
+    OWNED_ARENA a = { 0 };
+
+    if (code != KF_ERR_TOPIC_AUTHORIZATION_FAILED)
+        return make_error_result(arena_printf(&a, "%sConfigs failed at the %s cluster: %s.", verb, cluster,
+                                              describe_broker_error(code, message, &a)));
+    return make_error_result(arena_printf(&a,
+                                          "The %s cluster denies the replicator %sConfigs on the topic. With "
+                                          "IAM, allow its role kafka-cluster:%sTopicDynamicConfiguration.",
+                                          cluster, verb, verb));
+}
+
 void topic_forget_target(struct synced_topic *topic)
 {
     json_decref(topic->limits);
@@ -62,6 +91,13 @@ void topic_forget_target(struct synced_topic *topic)
     config_history_done(&topic->history);
     problem_clear(&topic->problems[STEP_LIMITS]);
     problem_clear(&topic->problems[STEP_CONFIGS]);
+    for (int step = 0; step < TOPIC_STEPS; step++)
+        hold_clear(&topic->holds[step]);
+    topic->is_surveyed = false;
+    topic->facts.own_records = OWN_RECORDS_UNKNOWN;
+    topic->inquiry_ms = 0;
+    json_decref(topic->preview);
+    topic->preview = NULL;
 }
 
 bool topic_is_overdue(const struct topic_table *t, const struct synced_topic *topic)
@@ -79,6 +115,12 @@ static void release_topic(struct synced_topic *topic)
     *topic = (struct synced_topic){ 0 };
 }
 
+struct topic_table topic_table_make(struct board *board)
+{
+    return (struct topic_table){ .board = board, .blocks = json_object(),
+                                 .unconfirmed_blocks = json_object() };
+}
+
 void topic_table_done(struct topic_table *t)
 {
     for (size_t i = 0; i < t->topics_n; i++) {
@@ -92,6 +134,9 @@ void topic_table_done(struct topic_table *t)
     settings_free(t->settings);
     map_done(&t->seen_acls);
     problem_clear(&t->acl_problem);
+    json_decref(t->blocks);
+    json_decref(t->unconfirmed_blocks);
+    json_decref(t->finish);
 }
 
 static void replace_topics(struct topic_table *t, const json_t *list)
@@ -116,6 +161,9 @@ static void replace_topics(struct topic_table *t, const json_t *list)
             topic->target_name = mem_strdup(target_name);
         }
         topic->wanted_partitions = (int32_t)json_integer_value(json_object_get(item, "partitions"));
+        topic->is_copied = json_get_int_or(item, "messageLag", -1) == 0;
+        topic->facts.is_way_back = t->settings->spec.is_way_back;
+        topic->facts.has_identical_names = t->settings->spec.has_identical_names;
         t->topics[i] = topic;
     }
     for (size_t at = 0; map_next(&previous, &at, &name, &dropped);) {
@@ -148,6 +196,7 @@ bool topic_table_refresh(struct topic_table *t)
     adopt_settings(t);
     replace_topics(t, json_object_get(copy, "topics"));
     t->is_source_reachable = !json_is_false(json_object_get(source, "reachable"));
+    t->is_fenced = json_has_text(copy, "state", "FENCED");
     t->context = (struct config_context){
         .has_identical_names = t->settings->spec.has_identical_names,
         .yields = strcmp(json_get_text_or_empty(source, "clusterId"),
@@ -158,25 +207,33 @@ bool topic_table_refresh(struct topic_table *t)
     return is_verified;
 }
 
-static void add_topic(const struct synced_topic *topic, json_t *problems, json_t *limits)
+/* Adding NULL to an array or an object has no effect. */
+static void add_topic(const struct synced_topic *topic, json_t *post)
 {
-    for (int step = 0; step < TOPIC_STEPS; step++)
-        if (topic->problems[step])
-            MUST(json_array_append_new(problems, json_deep_copy(topic->problems[step])) == 0);
-    if (topic->limits)
-        MUST(json_object_set_new(limits, topic->target_name, json_deep_copy(topic->limits)) == 0);
+    for (int step = 0; step < TOPIC_STEPS; step++) {
+        json_array_append_new(json_object_get(post, "problems"), json_deep_copy(topic->problems[step]));
+        json_array_append_new(json_object_get(post, "problems"), json_deep_copy(topic->holds[step].problem));
+    }
+    json_object_set_new(json_object_get(post, "limits"), topic->target_name, json_deep_copy(topic->limits));
+    if (topic->preview)
+        json_object_set_new(json_object_get(post, "previews"), topic->name, json_deep_copy(topic->preview));
+    if (topic->inquiry_ms)
+        json_object_set_new(json_object_get(post, "inquiries"), topic->name, json_integer(topic->inquiry_ms));
 }
 
-void topic_table_post(const struct topic_table *t)
+void topic_table_post(struct topic_table *t)
 {
-    json_t *problems = json_array(), *limits = json_object();
+    json_t *post = json_pack("{s:[o*], s:{}, s:{}, s:{}, s:o, s:o*}", "problems",
+                             json_deep_copy(t->acl_problem), "limits", "inquiries", "previews", "blocks",
+                             json_deep_copy(t->blocks), "finish", json_deep_copy(t->finish));
 
-    add_topic(&t->state, problems, limits);
-    if (t->acl_problem)
-        MUST(json_array_append_new(problems, json_deep_copy(t->acl_problem)) == 0);
+    add_topic(&t->state, post);
     for (size_t i = 0; i < t->topics_n; i++)
-        add_topic(t->topics[i], problems, limits);
-    board_post(t->board, BOARD_TOPICS, json_pack("{s:o, s:o}", "problems", problems, "limits", limits));
+        add_topic(t->topics[i], post);
+    board_post(t->board, BOARD_TOPICS, post);
+    if (t->has_new_inquiry)
+        board_wake(t->board);
+    t->has_new_inquiry = false;
 }
 
 bool topic_table_is_stopping(const struct topic_table *t)

@@ -6,6 +6,7 @@
 #include "api/replicator/status.h"
 #include "replicator/shared/board.h"
 #include "replicator/topics/config_rules.h"
+#include "replicator/topics/guard_rules.h"
 
 /* The most topics in one request, and how long a broker may work on it. */
 enum { BATCH_TOPICS_MAX = 100, BROKER_TIMEOUT_MS = 8000 };
@@ -14,6 +15,14 @@ enum { BATCH_TOPICS_MAX = 100, BROKER_TIMEOUT_MS = 8000 };
 enum topic_step { STEP_CREATION, STEP_LIMITS, STEP_CONFIGS, STEP_ACLS, TOPIC_STEPS };
 
 enum topic_presence { PRESENCE_UNKNOWN, PRESENCE_MISSING, PRESENCE_EXISTS };
+
+/* A step's change that guard.h has not permitted. */
+struct change_hold {
+    bool is_waiting; /* for facts about the topic */
+    json_t *problem; /* while it needs approval */
+    uint64_t digest, token;
+    int64_t settled_ms; /* when the last approved change is visible */
+};
 
 struct synced_topic {
     char *name; /* at the source; NULL for the state topic */
@@ -27,6 +36,11 @@ struct synced_topic {
     struct config_history history;
     bool has_synced_configs, has_synced_acls; /* at least one attempt was made */
     json_t *problems[TOPIC_STEPS];
+    struct change_hold holds[TOPIC_STEPS];
+    struct topic_facts facts;
+    bool is_surveyed, is_copied;     /* `facts` says which sides are copies; the lag is zero */
+    int64_t inquiry_ms, answered_ms; /* the first is also the id of the open inquiry, or 0 */
+    json_t *preview;                 /* the result that finishing would have, or NULL */
 };
 
 struct topic_table {
@@ -37,19 +51,21 @@ struct topic_table {
     struct synced_topic **topics;
     size_t topics_n;
     int32_t target_brokers;
-    bool is_source_reachable;
+    bool is_source_reachable, is_fenced, has_new_inquiry;
     struct config_context context; /* `reference` is NULL until this round has read the state topic's */
     struct map seen_acls;
     json_t *acl_problem; /* one that concerns all topics */
+    json_t *blocks, *finish;    /* as in the status */
+    json_t *unconfirmed_blocks; /* by topic: sent, but the brokers may not show them yet */
 };
 
-/* A table starts as zeros, except for `board`. */
+struct topic_table topic_table_make(struct board *board);
 void topic_table_done(struct topic_table *t);
 /* Takes the current settings, and the list of topics from BOARD_COPY. Returns whether the clusters are
  * verified. */
 bool topic_table_refresh(struct topic_table *t);
 /* Posts BOARD_TOPICS. */
-void topic_table_post(const struct topic_table *t);
+void topic_table_post(struct topic_table *t);
 bool topic_table_is_stopping(const struct topic_table *t);
 
 /* Forgets what is known about a target topic that was deleted. */
@@ -61,9 +77,13 @@ bool topic_is_overdue(const struct topic_table *t, const struct synced_topic *to
 void problem_set(json_t **slot, enum replicator_problem problem, const char *topic, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 void problem_clear(json_t **slot);
+void hold_clear(struct change_hold *hold);
 void topic_report_denial(struct synced_topic *topic, enum topic_step step, enum replicator_side side,
                          const char *operation);
 /* A broker's error code with its message, if any. */
 const char *describe_broker_error(int16_t code, struct str message, struct arena *a);
+/* These return {error}, as in api/replicator/handover.h. `verb` is "Describe" or "Alter". */
+json_t *make_error_result(const char *text);
+json_t *make_refusal_result(enum replicator_side side, const char *verb, int16_t code, struct str message);
 
 #endif

@@ -11,6 +11,7 @@ UNLIMITED = str(2**63 - 1)
 # The replicator and the tests are both this user, unless a test says otherwise.
 ANONYMOUS_IS_SUPER = {**AUTHORIZER, "super.users": "User:ANONYMOUS"}
 CONFIGURATION = "TopicSyncError.Configuration"
+WITHHELD = "TopicSyncError.ChangeWithheld"
 
 
 def get_state_topic(replicator):
@@ -23,6 +24,11 @@ def wait_for_overrides(site, topic, expected, seconds=45):
         overrides = read_overrides(site, topic)
         return {name: overrides.get(name) for name in expected} == expected
     until(matches, seconds, f"{topic} at {site.name} has {expected}", 0.2)
+
+
+def wait_for_withheld(replicator, text):
+    return replicator.wait_for(lambda status: [p for p in find_problems(status, WITHHELD) if text in p["message"]],
+                               text, 45)[0]
 
 
 def check_creation(source_engine, target_engine):
@@ -270,12 +276,59 @@ def opposite_replicators_follow_a_change_on_either_side():
             time.sleep(11)  # both have compared the configurations
             west.configure_topic("orders", {"segment.ms": 2_000_000})
             east.configure_topic("orders", {"compression.type": "zstd"})
+            back.resolve(wait_for_withheld(back, "began there. It would change segment.ms from 1000000 to 2000000."))
             expected = {"segment.ms": "2000000", "compression.type": "zstd"}
             wait_for_overrides(east, "orders", {**expected, "retention.ms": None})
             wait_for_overrides(west, "orders", {**expected, "retention.ms": "86400000"})
             time.sleep(40)  # longer than a change takes to return
             for replicator in (forward, back):
                 assert replicator.read_log().count("topic_setting_") == 1, replicator.read_log()
+
+
+def a_short_retention_is_raised_before_the_first_record():
+    with Site("east") as source, Site("west") as target:
+        write(source, source.create_topic("orders", 2), make_records(2, partitions=2))
+        target.create_topic("orders", 1, {"retention.ms": 1000})
+        with Replicator(source, target, IDENTICAL) as replicator:
+            until(lambda: target.query_offset("orders"), 20, "the first record")
+            assert read_overrides(target, "orders") == {"retention.ms": "604800000"}
+            replicator.wait_for_copy("orders")
+
+
+@long
+def risky_changes_to_a_topic_with_its_own_records_are_approved_once():
+    with Site("east", properties=ANONYMOUS_IS_SUPER) as source, Site("west", properties=ANONYMOUS_IS_SUPER) as target:
+        source.create_topic("orders", 2, {"retention.ms": 3_600_000, "compression.type": "lz4"})
+        create_acls(source, Acl("orders", "reader", "Allow", "Read"))
+        replicator = Replicator(source, target)
+        copy = target.create_topic(replicator.name_at_target("orders"))
+        records = write(target, copy, make_records(1)) + write(source, "orders", make_records(1, first=1))
+        with replicator:
+            retention, *others = (wait_for_withheld(replicator, text) for text in
+                                  ("retention.ms from 604800000 to 3600000.", "partitions from 1 to 2", "User:reader"))
+            replicator.wait_for_records("orders", records)
+            assert read_overrides(target, copy) == {"compression.type": "lz4"}
+            replicator.resolve(retention)
+            wait_for_overrides(target, copy, {"retention.ms": "3600000"}, 10)
+            assert target.count_partitions(copy) == 1 and not read_acls(target)
+            replicator.resolve(*others)
+            replicator.wait_for_no_problem()
+            until(lambda: target.count_partitions(copy) == 2 and read_acls(target), 10, "the approved changes")
+            remove_override(target, copy, "retention.ms")
+            assert wait_for_withheld(replicator, retention["message"])["token"] != retention["token"]
+            assert "retention.ms" not in read_overrides(target, copy)
+
+
+@long
+def a_way_back_creates_topics_only_after_approval():
+    with Site("east") as source, Site("west") as target:
+        write(source, source.create_topic("orders"), make_records(1))
+        with Replicator(source, target, IDENTICAL, {"wayBack": True}) as replicator:
+            problem = wait_for_withheld(replicator, "create the topic with 1 partition.")
+            assert not target.count_partitions("orders")
+            replicator.resolve(problem)
+            replicator.wait_for_copy("orders")
+            replicator.wait_for_no_problem()
 
 
 if __name__ == "__main__":
@@ -287,4 +340,6 @@ if __name__ == "__main__":
          later_changes_are_copied, later_changes_are_copied_to_apache_kafka,
          a_refused_setting_is_named_and_does_not_stop_the_others, a_setting_that_apache_kafka_refuses_is_named,
          copied_acls_that_exclude_the_replicator_are_explained, the_options_turn_copying_off_and_on,
-         denied_operations_are_named, opposite_replicators_follow_a_change_on_either_side])
+         denied_operations_are_named, opposite_replicators_follow_a_change_on_either_side,
+         a_short_retention_is_raised_before_the_first_record, a_way_back_creates_topics_only_after_approval,
+         risky_changes_to_a_topic_with_its_own_records_are_approved_once])

@@ -36,6 +36,7 @@ static const char *const remedies[PROBLEM_KINDS] = {
     [PROBLEM_TOPIC_CREATION] = "correct what the message names, or create the topic at the target yourself",
     [PROBLEM_TOPIC_CONFIGURATION] = "change the setting that the message names, or set `--copy-configs off`",
     [PROBLEM_TOPIC_ACLS] = "enable an authorizer at the target, or set `--copy-acls off`",
+    [PROBLEM_TARGET_BLOCKED] = "run `klamm replicator unblock` for the replicator of the other direction",
     [PROBLEM_CHANGE_WITHHELD] = "undo the difference at the source, or exclude the topic",
     [PROBLEM_GROUP_OFFSETS] = "correct what the message names, or exclude the group",
 };

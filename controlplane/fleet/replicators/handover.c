@@ -210,6 +210,11 @@ void handover_add_requests(const struct replicator *r, json_t *spec)
 /* Returns what replaces the process's report, or NULL. A verdict counts only once it is stored. */
 static json_t *shape_check(const struct replicator *r, const json_t *check)
 {
+    bool has_options = json_object_size(r->cutover) > 2; /* beyond `id` and `quietMs` */
+
+    if (has_options && json_has_text(check, "phase", "READY") && !json_object_get(check, "full"))
+        return describe_check(r, "FAILED", "The replicator's process is too old for these parameters.",
+                              json_string("Upgrade the replicator's node, and repeat the check."));
     if (!is_blocking_check(r))
         return json_deep_copy(json_object_get(r->cutover, "failure"));
     if (is_waiting_for_blocks(r))
