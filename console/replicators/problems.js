@@ -1,5 +1,5 @@
 // @ts-check
-/** problems - the current problems of a replicator, and the dialog that resolves one by accepting its loss. */
+/** problems - the current problems of a replicator, and the dialog that resolves one by accepting its loss or approving its change. */
 import { begin } from "../act.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";
@@ -7,6 +7,7 @@ import { quoted } from "../text.js";
 import { card, note, table, when } from "../ui.js";
 import { replicatorRoute } from "./model.js";
 
+const WITHHELD = "TopicSyncError.ChangeWithheld";
 const SKIPS_RECORD = "The replicator skips this one record. It will never reach the target.";
 /** @type {Map<string, string>} */
 const LOSSES = new Map([
@@ -18,6 +19,8 @@ const LOSSES = new Map([
   ["ReplicationError.RecordTooLarge", `${SKIPS_RECORD} To keep it, raise max.message.bytes of the target topic instead.`],
   ["ReplicationError.RecordRejected", `${SKIPS_RECORD} To keep it, fix the cause at the target instead.`],
   ["ReplicationError.SourceBatchUnreadable", "The replicator skips this batch. Its records will never reach the target."],
+  ["ReplicationError.TombstonesMissed", "Keys that were deleted at the source can stay at the target."],
+  [WITHHELD, "The replicator applies this change once at the target, where it can delete records, move keys or lock out clients."],
 ]);
 
 /** @param {any} p */
@@ -26,10 +29,10 @@ const locateProblem = (p) => [p.topic !== undefined && `topic ${p.topic}`, p.par
 /** @param {import("../main.js").Context} ctx @param {any} r @param {any} p */
 function resolveProblem(ctx, r, p) {
   const command = `klamm replicator resolve ${r.replicatorName} --topic=${quoted(p.topic)}${p.partition === undefined ? "" : ` --partition ${p.partition}`} --code ${p.code}`;
-  begin({ title: "Resolve a problem", verb: "Accept the loss", danger: true, planless: true,
+  begin({ title: "Resolve a problem", verb: p.code === WITHHELD ? "Approve the change" : "Accept the loss", danger: true, planless: true,
     fields: () => [h("p.wrap", null, h("strong", null, p.code), `: ${locateProblem(p)}`), h("p.wrap", null, p.message),
       note("warn", LOSSES.get(p.code) || "The records that this problem affects may never reach the target."),
-      h("label.check", null, h("input", { type: "checkbox", name: "accepted", required: true }), h("span", null, "I accept this loss, which cannot be undone.")),
+      h("label.check", null, h("input", { type: "checkbox", name: "accepted", required: true }), h("span", null, p.code === WITHHELD ? "I approve this change, whose effects can be permanent." : "I accept this loss, which cannot be undone.")),
       h("p.hint.wrap", null, "Equivalent command: ", h("code", null, command))],
     wish: () => ({ method: "POST", target: replicatorRoute(r.replicatorArn, "resolve"), body: { topic: p.topic, partition: p.partition, code: p.code, token: p.token } }), done: ctx.reload });
 }

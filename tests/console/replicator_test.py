@@ -214,7 +214,11 @@ def unknown_large_and_hostile_statuses_are_shown_as_they_are() -> None:
         replace_status(page, {"fresh": True, "topics": topics, "topicCount": 750,
                               "problems": [problem] * 2, "problemCount": 300,
                               "totals": {"messageLag": None, "latencyMs": None}, "cutoverId": 7,
-                              "cutover": {"id": 7, "phase": "FAILED", "message": MARKUP, "findings": [MARKUP]}})
+                              "blocks": {"moved": {"state": "BLOCKED"}},
+                              "cutover": {"id": 7, "phase": "FAILED", "message": MARKUP, "findings": [MARKUP],
+                                          "warnings": ["an accepted risk"]}})
+        page.says("an accepted risk")
+        page.says("klamm replicator unblock")
         page.says("Showing the 2 most serious of 300 problems.")
         assert "Lag\nunknown" in read_card(page, "Status") and "Do not switch" in read_card(page, "Cutover")
         rows = page.value("[...document.querySelectorAll('table[aria-label=Topics] tbody tr')]"
