@@ -46,6 +46,24 @@ static json_t *list_problems(struct status_history *h, const json_t *all, json_t
     return list;
 }
 
+/* The copier sees each partition of a blocked topic as unavailable, which would hide the cause. */
+static void drop_symptoms(json_t *all)
+{
+    json_auto_t *blocked = json_object();
+    const json_t *problem;
+    size_t i;
+
+    json_array_foreach (all, i, problem)
+        if (json_has_text(problem, "code", replicator_problem_code(PROBLEM_TARGET_BLOCKED)))
+            json_object_set_new(blocked, json_get_text(problem, "topic"), json_true());
+    for (i = json_array_size(all); i--;) {
+        problem = json_array_get(all, i);
+        if (json_object_get(blocked, json_get_text_or_empty(problem, "topic")) &&
+            json_has_text(problem, "code", replicator_problem_code(PROBLEM_TARGET_PARTITION_UNAVAILABLE)))
+            json_array_remove(all, i);
+    }
+}
+
 static void add_handover(json_t *status, const json_t *post)
 {
     json_t *topics = json_deep_copy(json_object_get(status, "topics")), *topic;
@@ -72,6 +90,7 @@ json_t *status_compose(struct status_history *h, struct board *board, const char
     for (int slot = 0; slot < BOARD_SLOTS; slot++)
         if (slot == BOARD_COPY || json_is_true(json_object_get(status, "verified")))
             json_array_extend(all, json_object_get(parts[slot], "problems"));
+    drop_symptoms(all);
     json_object_del(status, "verified");
     json_object_del(status, "origins");
     add_handover(status, parts[BOARD_TOPICS]);

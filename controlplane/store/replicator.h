@@ -27,6 +27,7 @@ struct replicator {
     json_t *cutover;     /* see also fleet/replicators/handover.h; empty if no check is requested */
 
     int64_t phase_recorded_ms; /* of the last event about the cutover, by the monotonic clock; not stored */
+    int64_t handover_changes;  /* grows when a status changes the process's requests; not stored */
 };
 
 static inline const struct replicator *store_replicator_of(const struct task_owner *o)

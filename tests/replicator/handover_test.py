@@ -67,6 +67,8 @@ def check_move(engine):
         k.kill("klammd")
         kill_and_wait([read_pid(path) for path in k.dir.glob("agents/*/processes/*/replicator")], 30)
         k.start_klammd()
+        until(lambda: [t["records"] for t in query(k, "status", "in").get("topics", ())] == [0, 0], 30,
+              "the new process reports its topics", 0.2)
         expect(k, 4, f"{BLOCK} --topics orders --timeout 0")  # a failed repetition keeps the block
         assert "orders: BLOCKED" in expect(k, 0, "status in") and "unblock in" in expect(k, 1, "delete in")
         until(lambda: "TargetBlocked" in expect(k, 0, "status back"), 30, "the way back waits", 0.2)

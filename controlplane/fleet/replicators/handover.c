@@ -178,6 +178,7 @@ static void settle_check(struct replicator *r, const json_t *status, json_t *eve
 void handover_note_status(struct replicator *r, const json_t *status, json_t *events)
 {
     json_t *request = json_object_get(r->owner.fleet, "finish"), *answer = json_object_get(status, "finish");
+    size_t events_n = json_array_size(events);
 
     if (is_blocking_check(r) && !json_get_bool(r->cutover, "hasPassed"))
         settle_check(r, status, events);
@@ -188,6 +189,7 @@ void handover_note_status(struct replicator *r, const json_t *status, json_t *ev
         task_history_append_event(events, "FINISH_ENDED", answer,
                                   json_string("The request to finish topics has ended."));
     }
+    r->handover_changes += json_array_size(events) > events_n;
 }
 
 void handover_add_requests(const struct replicator *r, json_t *spec)

@@ -30,7 +30,7 @@ void replicators_build_spec(const struct task_environment *e, const struct task_
 int64_t replicators_hash_inputs(const struct task_environment *e, const struct task_owner *o)
 {
     const char *ca_pem = ca_bundle(e->ca);
-    int64_t changes[REPLICATOR_SIDES];
+    int64_t changes[REPLICATOR_SIDES + 1];
 
     for (enum replicator_side side = 0; side < REPLICATOR_SIDES; side++) {
         const char *arn = store_replicator_cluster_arn(store_replicator_of(o), side);
@@ -38,6 +38,7 @@ int64_t replicators_hash_inputs(const struct task_environment *e, const struct t
 
         changes[side] = c ? c->changes : -1;
     }
+    changes[REPLICATOR_SIDES] = store_replicator_of(o)->handover_changes;
     return (int64_t)(map_hash(map_hash(0, ca_pem, strlen(ca_pem)), changes, sizeof(changes)) >> 1);
 }
 
