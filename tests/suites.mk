@@ -20,7 +20,7 @@ INTEROP      := $(addprefix interop-,codec log metadata clients config tools rep
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
                 prometheus hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep \
                 threads-all faults-threads power-cuts-threads arm object-stores swarm \
-                etcd-all faults-etcd replicator-all replicator-kills
+                etcd-all faults-etcd replicator-all replicator-kills replicator-mistakes
 SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy \
                 replicator-soak swarm-soak
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
@@ -30,7 +30,7 @@ ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 # integration-all uses every core itself, and its largest catalog must reach the brokers within klammd's 8 seconds.
 EXCLUSIVE_SUITES := mixed-cluster recorded-tools $(INTEROP) faults-mixed migrate faults-mixed-soak rolls hosts speed \
                   faults-etcd packages systemd replicator-all replicator-kills replicator-soak swarm swarm-soak \
-                  integration-all
+                  integration-all replicator-mistakes
 
 MIXED       := --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apache
 replicator_kills = tests/replicator/run.sh campaign.py $(1) && tests/replicator/run.sh campaign.py --engine apache3 $(1)
@@ -122,6 +122,7 @@ suite.replicator-all  = tests/replicator/run.sh --full
 needs.replicator-all  = $(needs.replicator)
 suite.replicator-kills = $(call replicator_kills,--records 1000000 --kills 20)
 needs.replicator-kills = $(needs.replicator) $B/tests/replicator/tools/traffic
+suite.replicator-mistakes = tests/replicator/run.sh mistakes.py 1-100
 suite.faults-mixed    = tests/faults/run.sh --faults 12 --seed 7 $(MIXED)
 suite.swarm           = tests/swarm/run.sh 1-30
 needs.swarm           = $(needs.swarm-quick)

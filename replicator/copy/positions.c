@@ -261,10 +261,13 @@ void positions_describe(const struct copier *c, const struct partition *p, json_
                     "the source topic was deleted and created again, so copying has stopped. Resolving this "
                     "problem appends the new topic's records to the target topic.");
     } else if (partition_is_recreated(p, TARGET)) {
+        OWNED_MEM char *message = mem_printf(
+            "the target topic was deleted and created again, so copying has stopped. Resolving this problem "
+            "copies the records again, as far as the source still has them.%s",
+            p->working.history.left_out.to ? " That also restores the deleted topic's own records." : "");
+
         add_problem(problems, p, PROBLEM_TARGET_TOPIC_RECREATED,
-                    make_token(p, PROBLEM_TARGET_TOPIC_RECREATED, 0),
-                    "the target topic was deleted and created again, so copying has stopped. Resolving this "
-                    "problem copies the records again, as far as the source still has them.");
+                    make_token(p, PROBLEM_TARGET_TOPIC_RECREATED, 0), message);
     } else if (h->message) {
         add_problem(problems, p, h->problem,
                     h->resume_offset >= 0 ? make_token(p, h->problem, h->resume_offset) : NULL, h->message);

@@ -219,6 +219,10 @@ static err_t check_partition(struct verifier *v, const struct replicated_partiti
         span_find(d, MAPPING_FORWARD, REPLICATOR_TARGET, d->target_start, &first) ||
         span_find_forgotten(d, REPLICATOR_TARGET, &forgotten))
         return why(reterr, ERR_AGAIN, "the runs of %.*s-%d are not available", PARTITION_ARG(p));
+    /* The copier reports its problems only once a second. */
+    if ((d->forward.position->lost_offsets || d->forward.position->history.tombstones_missed_end) &&
+        !v->result.findings_n)
+        return why(reterr, ERR_AGAIN, "a loss in %.*s-%d has not been reported yet", PARTITION_ARG(p));
     if (!p->index)
         check_topic(v, p->topic, choose_remedy(v, d, a));
     if (settings_switches_topic(v->round->settings, p->topic->names[REPLICATOR_SOURCE]))

@@ -110,7 +110,8 @@ static err_t check_placement(struct verifier *v, const struct placement *at, str
     err_t e = read_runs(v, at->partition, min_i64(at->committed, at->resolution.source), at->target, &unread,
                         reterr);
 
-    if (e)
+    /* The copy of a deleted offset is harmless if it is at the start. */
+    if (e || (at->is_echo && at->target < 0 && !unread.is_repeated && !unread.is_expired))
         return e;
     if ((accuracy == TRANSLATION_REPEATING || accuracy == TRANSLATION_NOT_BACK) &&
         (at->target < 0 || unread.is_repeated || unread.needed < at->target))

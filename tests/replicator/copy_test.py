@@ -108,6 +108,31 @@ def converts_every_codec_to_every_codec():
             assert read_codecs(target, replicator.name_at_target(f"to-{codec}")) == {codec}
 
 
+def keeps_the_codec_of_the_source():
+    with Site("east") as source, Site("west") as target:
+        for codec in CODECS:
+            write(source, source.create_topic(codec), make_records(1))
+            write(source, codec, make_records(200, 1, size=600), codec)
+        with Replicator(source, target, IDENTICAL, {"keepSourceCompression": True}) as replicator:
+            for codec in CODECS:
+                replicator.wait_for_copy(codec)
+                assert read_codecs(target, codec) == {"none", codec}
+
+
+@long
+def reports_the_records_behind_a_stuck_transaction():
+    with Site("east") as source, Site("west") as target, Writer(source, True) as stuck, \
+            Replicator(source, target) as replicator:
+        stuck.write(source.create_topic("t"), make_records(1))
+        write(source, "t", make_records(50, 1))
+        replicator.wait_for(lambda status: status["totals"]["messageLag"] == 51, "the lag")
+        assert not replicator.read_status()["problems"]
+        replicator.wait_for_problem("ReplicationError.SourceTransactionOpen", 90, topic="t")
+        stuck.abort()
+        replicator.wait_for_no_problem()
+        replicator.wait_for_copy("t")
+
+
 def never_writes_aborted_records():
     with Site("east") as source, Site("west") as target:
         committed = write_transactions(source, source.create_topic("t", 2), 2)
@@ -479,6 +504,8 @@ if __name__ == "__main__":
         preserves_every_part_of_a_record,
         preserves_the_append_time_of_the_source,
         converts_every_codec_to_every_codec,
+        keeps_the_codec_of_the_source,
+        reports_the_records_behind_a_stuck_transaction,
         never_writes_aborted_records,
         skips_an_aborted_transaction_that_spans_many_fetches,
         waits_for_an_open_transaction,

@@ -111,7 +111,8 @@ class Move:
             self.offsets[group] = {}
 
     def expire_at_new(self):
-        self.new.delete_records(self.topic, 0, self.new.query_offset(self.topic, committed=True) // 2)
+        if "cleanup.policy" not in read_overrides(self.new, self.topic):
+            self.new.delete_records(self.topic, 0, self.new.query_offset(self.topic, committed=True) // 2)
 
     def expire_at_old(self):
         start = min(offsets.get(0, 0) for offsets in self.offsets.values())
@@ -148,9 +149,10 @@ class Move:
                 self.work(self.old)
 
     def accept_recreations(self):
-        """The operator resolves recreated topics, but approves no withheld change."""
+        """The operator resolves recreated topics and expired records, but approves no withheld change."""
         for replicator in filter(None, (self.forward, self.back)):
-            problems = [p for p in replicator.read_status()["problems"] if p["code"].endswith("TopicRecreated")]
+            problems = [p for p in replicator.read_status()["problems"]
+                        if p["code"].endswith(("TopicRecreated", "SourceRecordsDeleted"))]
             if problems:
                 replicator.resolve(*problems)
 
@@ -161,6 +163,8 @@ class Move:
         def find_verdict(status):
             self.accept_recreations()
             cutover = status.get("cutover", {})
+            if "resolve this problem" in str(cutover.get("findings")):
+                return None
             return cutover.get("id") == number and cutover["phase"] in ("READY", "FAILED") and cutover
         self.verdict = replicator.wait_for(find_verdict, "a verdict", 60)
         replicator.update({"cutover": None})

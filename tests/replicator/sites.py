@@ -53,6 +53,7 @@ class SiteNode(nodes.Node):
 class KafkaRequests:
     """Administers a cluster. It needs `name`, `replicas`, `bootstrap()`, and `brokers` with `id`, `address`, `host`
     and `running()`."""
+    versions = VERSIONS
 
     def running_brokers(self):
         return [broker for broker in self.brokers if broker.running()]
@@ -79,7 +80,7 @@ class KafkaRequests:
     def call(self, api, message, broker=None, version=None):
         """Sends one request (tests/integration/messages.py) to `broker`, or to the first that is running."""
         with Connection((broker or self.running_brokers()[0]).address, nodes.BROKER_PORT, 30 * PATIENCE) as connection:
-            return connection.call(api, message, VERSIONS.get(api) if version is None else version)
+            return connection.call(api, message, self.versions.get(api) if version is None else version)
 
     def list_topics(self, broker=None):
         """Returns {name: [metadata of each partition, in order]}."""

@@ -23,7 +23,7 @@ while read -r number commit release; do
     [ "$number" != 4 ] || files="$files access_test.py ${all:+pki_test.py}"
     [ "$number" != 9 ] || files="$files objects_test.py"
     [ "$number" != 12 ] || files="$files express_test.py ${all:+old_agent_s3_test.py old_agent_restore_test.py}"
-    [ "$number" -lt 12 ] || files="$files replicator_test.py"
+    [ "$number" -lt 12 ] || files="$files replicator_test.py replicator_state_test.py"
     for tests in $files; do
         "$python" "$tests" </dev/null || bad=1
     done
