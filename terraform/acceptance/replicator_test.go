@@ -120,6 +120,8 @@ output "replicator" { value = klamm_replicator.a.arn }
 	w.refuses(edit(source, `{ cluster_id = "x" }`), "bootstrap_servers")
 	w.refuses(edit(source, `{ cluster_id = "x", bootstrap_servers = "localhost" }`), "klammd rejected replicator", "port")
 	w.refuses(edit(source, `{ cluster_arn = klamm_cluster.a.arn, iam = { secret_arn = "s", region = "r" } }`), "Invalid Attribute Combination")
+	w.refuses(edit(source, `{ cluster_id = "x", bootstrap_servers = "old.invalid:1", plaintext = true,
+		oauth = { secret_arn = "s", token_endpoint_url = "http://login.invalid" } }`), "klammd rejected replicator", "tokenEndpointUrl")
 
 	configuration = edit(topics, `include = ["orders", "b.*"], exclude = ["bad"], copy_acls = false }
   tags    = { team = "shop" }
@@ -142,6 +144,13 @@ output "replicator" { value = klamm_replicator.a.arn }
 	configuration = edit("copy_acls = false", `starting_position = "EARLIEST"`)
 	if said := w.change(configuration, replicator, "delete create"); !strings.Contains(said, "duplicates") {
 		t.Errorf("the plan does not warn of duplicates:\n%s", said)
+	}
+	w.change(edit(`starting_position = "EARLIEST" }`, `naming = "IDENTICAL", copy_acls = true }
+  way_back                = true
+  keep_source_compression = true`), replicator, "delete create")
+	wayBack := regexp.MustCompile(`same as the source\nway back +yes\ncopy configs +off\ncopy ACLs +on`)
+	if said := klamm(t, "replicator", "describe", "mirror"); !wayBack.MatchString(said) {
+		t.Errorf("the way back has other settings:\n%s", said)
 	}
 	klamm(t, "replicator", "delete", "mirror")
 	w.wants(replicator, "create")

@@ -41,6 +41,22 @@ type ReplicatorLogin struct {
 	SCRAM *LoginSecret `json:"saslScram,omitempty"`
 	MTLS  *LoginSecret `json:"mTLS,omitempty"`
 	IAM   *LoginSecret `json:"iam,omitempty"`
+	Plain *LoginSecret `json:"saslPlain,omitempty"`
+	OAuth *OAuthLogin  `json:"saslOAuthBearer,omitempty"`
+}
+
+// OAuthLogin gets its tokens with the client credentials grant. RootCA is the ARN of a secret.
+type OAuthLogin struct {
+	URL    string      `json:"tokenEndpointUrl"`
+	Method string      `json:"tokenEndpointAuthenticationMethod"`
+	Scope  string      `json:"scope,omitempty"`
+	RootCA string      `json:"tokenEndpointTlsCertificateArn,omitempty"`
+	Client OAuthClient `json:"clientCredentials"`
+}
+
+// OAuthClient names the secret with the client's ID and secret.
+type OAuthClient struct {
+	ARN string `json:"tokenRequestSecretArn"`
 }
 
 // LoginSecret names the secret with the credentials. Mechanism applies to SCRAM, and Region to IAM.
@@ -50,7 +66,7 @@ type LoginSecret struct {
 	Region    string `json:"region,omitempty"`
 }
 
-// ReplicatorTLS enables TLS. RootCA is the ARN of a secret.
+// ReplicatorTLS enables TLS, or disables it if Type is PLAINTEXT. RootCA is the ARN of a secret.
 type ReplicatorTLS struct {
 	Type   string `json:"encryptionType"`
 	RootCA string `json:"rootCaCertificate,omitempty"`
@@ -119,6 +135,8 @@ type Flow struct {
 	SourceAlias string           `json:"sourceKafkaClusterAlias,omitempty"`
 	TargetAlias string           `json:"targetKafkaClusterAlias,omitempty"`
 	Compression string           `json:"targetCompressionType"`
+	KeepsCodec  bool             `json:"keepSourceCompression,omitempty"`
+	WayBack     bool             `json:"wayBack,omitempty"`
 	Topics      TopicReplication `json:"topicReplication"`
 	Groups      GroupReplication `json:"consumerGroupReplication"`
 }

@@ -21,6 +21,8 @@ type replicatorModel struct {
 	Source         types.Object   `tfsdk:"source"`
 	Target         types.Object   `tfsdk:"target"`
 	Compression    types.String   `tfsdk:"compression"`
+	KeepsCodec     types.Bool     `tfsdk:"keep_source_compression"`
+	WayBack        types.Bool     `tfsdk:"way_back"`
 	Topics         types.Object   `tfsdk:"topics"`
 	Groups         types.Object   `tfsdk:"consumer_groups"`
 	Logging        types.Object   `tfsdk:"logging"`
@@ -36,14 +38,17 @@ type replicatorModel struct {
 // The nested models cannot hold unknown values. Fill them only from objects that are fully known.
 
 type sideModel struct {
-	ARN       types.String    `tfsdk:"cluster_arn"`
-	ID        types.String    `tfsdk:"cluster_id"`
-	Bootstrap types.String    `tfsdk:"bootstrap_servers"`
-	TLS       *sideTLSModel   `tfsdk:"tls"`
-	SCRAM     *sideSCRAMModel `tfsdk:"scram"`
-	MTLS      *sideMTLSModel  `tfsdk:"mtls"`
-	IAM       *sideIAMModel   `tfsdk:"iam"`
-	VPC       *sideVPCModel   `tfsdk:"vpc"`
+	ARN       types.String     `tfsdk:"cluster_arn"`
+	ID        types.String     `tfsdk:"cluster_id"`
+	Bootstrap types.String     `tfsdk:"bootstrap_servers"`
+	TLS       *sideTLSModel    `tfsdk:"tls"`
+	Plaintext types.Bool       `tfsdk:"plaintext"`
+	SCRAM     *sideSCRAMModel  `tfsdk:"scram"`
+	Plain     *sideSecretModel `tfsdk:"plain"`
+	OAuth     *sideOAuthModel  `tfsdk:"oauth"`
+	MTLS      *sideSecretModel `tfsdk:"mtls"`
+	IAM       *sideIAMModel    `tfsdk:"iam"`
+	VPC       *sideVPCModel    `tfsdk:"vpc"`
 }
 
 type sideTLSModel struct {
@@ -55,8 +60,16 @@ type sideSCRAMModel struct {
 	Mechanism string `tfsdk:"mechanism"`
 }
 
-type sideMTLSModel struct {
+type sideSecretModel struct {
 	Secret string `tfsdk:"secret_arn"`
+}
+
+type sideOAuthModel struct {
+	Secret string       `tfsdk:"secret_arn"`
+	URL    string       `tfsdk:"token_endpoint_url"`
+	Method string       `tfsdk:"authentication_method"`
+	Scope  types.String `tfsdk:"scope"`
+	RootCA types.String `tfsdk:"root_ca_secret_arn"`
 }
 
 type sideIAMModel struct {
@@ -109,12 +122,19 @@ func requestSide(ctx context.Context, from types.Object, diags *diag.Diagnostics
 	} else {
 		k.Managed = &client.ManagedCluster{ARN: m.ARN.ValueString()}
 	}
-	if m.TLS != nil {
+	if m.Plaintext.ValueBool() {
+		k.Encryption = &client.ReplicatorTLS{Type: "PLAINTEXT"}
+	} else if m.TLS != nil {
 		k.Encryption = &client.ReplicatorTLS{Type: "TLS", RootCA: m.TLS.RootCA.ValueString()}
 	}
 	switch {
 	case m.SCRAM != nil:
 		k.Authentication = &client.ReplicatorLogin{SCRAM: &client.LoginSecret{ARN: m.SCRAM.Secret, Mechanism: m.SCRAM.Mechanism}}
+	case m.Plain != nil:
+		k.Authentication = &client.ReplicatorLogin{Plain: &client.LoginSecret{ARN: m.Plain.Secret}}
+	case m.OAuth != nil:
+		k.Authentication = &client.ReplicatorLogin{OAuth: &client.OAuthLogin{URL: m.OAuth.URL, Method: m.OAuth.Method,
+			Scope: m.OAuth.Scope.ValueString(), RootCA: m.OAuth.RootCA.ValueString(), Client: client.OAuthClient{ARN: m.OAuth.Secret}}}
 	case m.MTLS != nil:
 		k.Authentication = &client.ReplicatorLogin{MTLS: &client.LoginSecret{ARN: m.MTLS.Secret}}
 	case m.IAM != nil:
@@ -134,15 +154,22 @@ func readSide(ctx context.Context, k *client.KafkaCluster, diags *diag.Diagnosti
 	if k.External != nil {
 		m.ID, m.Bootstrap = types.StringValue(k.External.ID), types.StringValue(k.External.Bootstrap)
 	}
-	if k.Encryption != nil {
+	if k.Encryption != nil && k.Encryption.Type == "PLAINTEXT" {
+		m.Plaintext = types.BoolValue(true)
+	} else if k.Encryption != nil {
 		m.TLS = &sideTLSModel{RootCA: textOrNull(k.Encryption.RootCA)}
 	}
 	switch login := k.Authentication; {
 	case login == nil:
 	case login.SCRAM != nil:
 		m.SCRAM = &sideSCRAMModel{Secret: login.SCRAM.ARN, Mechanism: login.SCRAM.Mechanism}
+	case login.Plain != nil:
+		m.Plain = &sideSecretModel{Secret: login.Plain.ARN}
+	case login.OAuth != nil:
+		m.OAuth = &sideOAuthModel{Secret: login.OAuth.Client.ARN, URL: login.OAuth.URL, Method: login.OAuth.Method,
+			Scope: textOrNull(login.OAuth.Scope), RootCA: textOrNull(login.OAuth.RootCA)}
 	case login.MTLS != nil:
-		m.MTLS = &sideMTLSModel{Secret: login.MTLS.ARN}
+		m.MTLS = &sideSecretModel{Secret: login.MTLS.ARN}
 	case login.IAM != nil:
 		m.IAM = &sideIAMModel{Secret: login.IAM.ARN, Region: login.IAM.Region}
 	}
@@ -196,6 +223,7 @@ func (s *session) requestReplicator(ctx context.Context, m *replicatorModel, dia
 	return &client.NewReplicator{Description: m.Description.ValueString(), ReplicatorSettings: client.ReplicatorSettings{
 		Name: m.Name.ValueString(), Role: m.Role.ValueString(), Clusters: []client.KafkaCluster{source, target},
 		Flows: []client.Flow{{Direction: client.NewDirection(&source, &target), Compression: m.Compression.ValueString(),
+			KeepsCodec: m.KeepsCodec.ValueBool(), WayBack: m.WayBack.ValueBool(),
 			Topics: requestTopicFilter(ctx, m.Topics, diags), Groups: requestGroupFilter(ctx, m.Groups, diags)}},
 		LogDelivery: requestLogDelivery(ctx, m.Logging, diags), Tags: textMap(ctx, s.allTags(m.Tags), diags)}}
 }
@@ -241,6 +269,7 @@ func (s *session) readReplicator(ctx context.Context, m *replicatorModel, diags 
 	m.Source, m.Target = readSide(ctx, source, diags), readSide(ctx, target, diags)
 	m.SourceAlias, m.TargetAlias = types.StringValue(source.Alias), types.StringValue(target.Alias)
 	m.Compression, m.Logging = types.StringValue(flow.Compression), readLogDelivery(now.LogDelivery)
+	m.KeepsCodec, m.WayBack = types.BoolValue(flow.KeepsCodec), types.BoolValue(flow.WayBack)
 	m.Topics, m.Groups = readTopicFilter(ctx, &flow.Topics, diags), readGroupFilter(ctx, &flow.Groups, diags)
 	m.Tags, m.TagsAll = s.ownTags(now.Tags, m.Tags), mapOf(now.Tags, types.MapValueMust(types.StringType, nil))
 	m.State, m.CurrentVersion = types.StringValue(now.State), types.StringValue(now.Version)

@@ -28,6 +28,7 @@ func (r *replicatorResource) ModifyPlan(ctx context.Context, req resource.Modify
 		return
 	}
 	m.TagsAll = r.api.allTags(m.Tags)
+	applyWayBackDefaults(ctx, &m, &config)
 	if req.State.Raw.IsNull() {
 		r.planCreation(ctx, &m, &config, loadPredecessor(ctx, &req), &resp.Diagnostics)
 	} else {
@@ -37,9 +38,27 @@ func (r *replicatorResource) ModifyPlan(ctx context.Context, req resource.Modify
 	resp.Diagnostics.Append(resp.Plan.Set(ctx, &m)...)
 }
 
+// applyWayBackDefaults keeps a way back from changing configurations and ACLs at the old cluster unless it is asked to.
+func applyWayBackDefaults(ctx context.Context, m, config *replicatorModel) {
+	if config.Topics.IsUnknown() {
+		return
+	}
+	copies := types.BoolValue(!m.WayBack.ValueBool())
+	if m.WayBack.IsUnknown() {
+		copies = types.BoolUnknown()
+	}
+	members := m.Topics.Attributes()
+	for _, name := range []string{"copy_configurations", "copy_acls"} {
+		if config.Topics.Attributes()[name].IsNull() {
+			members[name] = copies
+		}
+	}
+	m.Topics = types.ObjectValueMust(m.Topics.AttributeTypes(ctx), members)
+}
+
 func (r *replicatorResource) planCreation(ctx context.Context, m, config *replicatorModel, old *predecessor, diags *diag.Diagnostics) {
 	if !r.api.tries() || pending(config.Name, config.Description, config.Role, config.Source, config.Target,
-		config.Compression, config.Topics, config.Groups, config.Logging) {
+		config.Compression, config.KeepsCodec, config.WayBack, config.Topics, config.Groups, config.Logging) {
 		return
 	}
 	in := r.api.requestReplicator(ctx, m, diags)
@@ -98,6 +117,9 @@ func findReplacements(m, was *replicatorModel) path.Paths {
 	compare("source", m.Source, was.Source)
 	compare("target", m.Target, was.Target)
 	compare("compression", m.Compression, was.Compression)
+	// The state of an earlier release has null for these.
+	compare("keep_source_compression", m.KeepsCodec, types.BoolValue(was.KeepsCodec.ValueBool()))
+	compare("way_back", m.WayBack, types.BoolValue(was.WayBack.ValueBool()))
 	compareMember("topics", m.Topics, was.Topics, "starting_position")
 	compareMember("topics", m.Topics, was.Topics, "naming")
 	compareMember("consumer_groups", m.Groups, was.Groups, "sync_mode")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"regexp"
 
+	"github.com/hashicorp/terraform-plugin-framework-validators/boolvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/objectvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/setvalidator"
 	"github.com/hashicorp/terraform-plugin-framework-validators/stringvalidator"
@@ -22,7 +23,7 @@ var replicatorName = regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z-]{0,127}$`)
 func (r *replicatorResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "Manages a replicator, which copies topics and consumer group offsets from one Kafka cluster " +
-			"to another. Either cluster can be outside klamm.\n\nFilters, the boolean options, `logging` and `tags` are " +
+			"to another. Either cluster can be outside klamm.\n\nFilters and their boolean options, `logging` and `tags` are " +
 			"changed in place. Any other change replaces the replicator, as does the state `FAILED`. The new replicator " +
 			"does not continue where the old one stopped: it starts at `topics.starting_position`, so it can copy " +
 			"records twice or skip them. To rotate credentials, change the value of the secret instead of its ARN." +
@@ -39,6 +40,10 @@ func (r *replicatorResource) Schema(ctx context.Context, _ resource.SchemaReques
 			"target": sideAttribute("The cluster to copy to."),
 			"compression": enumString("Compression of the records at the target: `NONE`, `GZIP`, `SNAPPY`, `LZ4` or `ZSTD`.",
 				"NONE", "GZIP", "SNAPPY", "LZ4", "ZSTD"),
+			"keep_source_compression": yes("Compress the records with the codec that they have at the source, instead of "+
+				"`compression`. Default: false.", false),
+			"way_back": yes("The target is the cluster that clients are moving away from. Topics and partitions are created "+
+				"there only after an operator agrees, and a group's offsets are committed only after a cutover check. Default: false.", false),
 			"topics":          topicFilterAttribute(),
 			"consumer_groups": groupFilterAttribute(),
 			"logging":         loggingAttribute("Destinations of the replicator's logs."),
@@ -102,7 +107,24 @@ func sideAttribute(description string) schema.Attribute {
 				"without authentication, the connection to an external cluster is not encrypted.", map[string]schema.Attribute{
 				"root_ca_secret_arn": optionalString("ARN of a secret whose `certificate` has the CA certificates to trust, in PEM format."),
 			}),
-			"scram": option("Authenticate with SASL/SCRAM, over TLS.", map[string]schema.Attribute{
+			"plaintext": schema.BoolAttribute{Optional: true,
+				MarkdownDescription: "Set it to `true` to use `scram`, `plain` or `oauth` without TLS. Records, PLAIN passwords " +
+					"and tokens can then be read on the network. Omit it otherwise.",
+				Validators: []validator.Bool{boolvalidator.Equals(true), boolvalidator.ConflictsWith(locateSibling("cluster_arn"),
+					locateSibling("tls"), locateSibling("mtls"), locateSibling("iam"))}},
+			"plain": option("Authenticate to an external cluster with SASL/PLAIN, by default over TLS.", map[string]schema.Attribute{
+				"secret_arn": requiredString("ARN of a secret with `username` and `password`."),
+			}, "cluster_arn", "oauth", "scram", "mtls", "iam"),
+			"oauth": option("Authenticate to an external cluster with SASL/OAUTHBEARER and the client credentials grant, by "+
+				"default over TLS.", map[string]schema.Attribute{
+				"secret_arn": requiredString("ARN of a secret with `client_id`, `client_secret`, and optionally `extension.NAME` " +
+					"for each SASL extension and `custom_param.NAME` for each additional parameter of the token request."),
+				"token_endpoint_url":    requiredString("HTTPS URL of the token endpoint."),
+				"authentication_method": enumString("How the credentials are sent to the endpoint: `BASIC` or `POST`.", "BASIC", "POST"),
+				"scope":                 optionalString("Scopes to request, separated by spaces."),
+				"root_ca_secret_arn":    optionalString("ARN of a secret whose `certificate` has the endpoint's CA. Default: the system's CAs."),
+			}, "cluster_arn", "scram", "mtls", "iam"),
+			"scram": option("Authenticate with SASL/SCRAM, by default over TLS.", map[string]schema.Attribute{
 				"secret_arn": requiredString("ARN of a secret with `username` and `password`."),
 				"mechanism":  enumString("Hash function: `SHA512` or `SHA256`.", "SHA512", "SHA256"),
 			}, "mtls", "iam"),
@@ -127,8 +149,8 @@ func topicFilterAttribute() schema.Attribute {
 		Attributes: map[string]schema.Attribute{
 			"include":             requiredSet("Regular expressions. A topic is copied if its whole name matches one of them."),
 			"exclude":             optionalSet("Regular expressions for topics that are not copied, even if `include` matches them."),
-			"copy_configurations": yes("Copy the topics' configurations. Default: true.", true),
-			"copy_acls":           yes("Copy the topics' ACLs. Default: true.", true),
+			"copy_configurations": yes("Copy the topics' configurations. Default: true, or false with `way_back`.", true),
+			"copy_acls":           yes("Copy the topics' ACLs. Default: true, or false with `way_back`.", true),
 			"detect_new":          yes("Also copy topics and partitions that are created later. Default: true.", true),
 			"starting_position": enumString("`EARLIEST` copies the records that already exist, and `LATEST` only new ones.",
 				"LATEST", "EARLIEST"),

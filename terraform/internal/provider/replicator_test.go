@@ -69,6 +69,10 @@ func TestEachKindOfSideIsSentAsItWasRead(t *testing.T) {
 		external + `, "encryptionInTransit": {"encryptionType": "TLS"}`,
 		external + `, "clientAuthentication": {"mTLS": {"secretArn": "arn:s"}}`,
 		external + `, "clientAuthentication": {"iam": {"secretArn": "arn:s", "region": "eu-west-1"}}`,
+		external + `, "clientAuthentication": {"saslPlain": {"secretArn": "arn:s"}}, "encryptionInTransit": {"encryptionType": "PLAINTEXT"}`,
+		external + `, "clientAuthentication": {"saslOAuthBearer": {"tokenEndpointUrl": "https://login.invalid/t", "scope": "a b",
+			"tokenEndpointAuthenticationMethod": "POST", "tokenEndpointTlsCertificateArn": "arn:ca",
+			"clientCredentials": {"tokenRequestSecretArn": "arn:s"}}}`,
 	} {
 		var diags diag.Diagnostics
 		expectJSON(t, requestSide(t.Context(), makeReplicatorModel(t, scramSide, side).Source, &diags), "{"+side+"}")
@@ -114,6 +118,8 @@ func TestOnlyImmutableSettingsReplaceAReplicator(t *testing.T) {
 		{"SHA256", "SHA512", "[source]"},
 		{`"arn:c"`, `"arn:d"`, "[target]"},
 		{"LZ4", "ZSTD", "[compression]"},
+		{`"LZ4"`, `"LZ4", "keepSourceCompression": true`, "[keep_source_compression]"},
+		{`"LZ4"`, `"LZ4", "wayBack": true`, "[way_back]"},
 		{"EARLIEST", "LATEST", "[topics.starting_position]"},
 		{"IDENTICAL", "PREFIXED_WITH_SOURCE_CLUSTER_ALIAS", "[topics.naming]"},
 		{"LEGACY", "ENHANCED", "[consumer_groups.sync_mode]"},
