@@ -104,13 +104,15 @@ function topicsCard(ctx, status) {
 
 /** @param {string} title @param {any} side @param {any} [reported] that side in the status */
 function sideCard(title, side, reported) {
-  const { saslScram, mTLS, iam } = side.clientAuthentication || {}, secret = (saslScram || mTLS || iam)?.secretArn, external = side.apacheKafkaCluster;
+  const { saslScram, saslPlain, saslOAuthBearer: oauth, mTLS, iam } = side.clientAuthentication || {}, external = side.apacheKafkaCluster;
+  const secret = (saslScram || saslPlain || mTLS || iam)?.secretArn || oauth?.clientCredentials.tokenRequestSecretArn;
   const login = saslScram ? `SASL/SCRAM-${saslScram.mechanism.replace("SHA", "SHA-")}` : mTLS ? "TLS client certificate" : iam ? `IAM, region ${iam.region}`
-    : external ? "none" : "IAM with the role if enabled, otherwise none";
+    : saslPlain ? "SASL/PLAIN" : oauth ? "SASL/OAUTHBEARER" : external ? "none" : "IAM with the role if enabled, otherwise none";
   const reachable = reported?.reachable;
   return card(title, settingsList([["Cluster", external ? "external" : linkSide(side)], ["Brokers", external?.bootstrapBrokerString.replaceAll(",", ", ")], ["Alias", side.kafkaClusterAlias],
     ["Cluster ID", external?.apacheKafkaClusterId || reported?.clusterId || "unknown"], ["Authentication", login], ["Secret", secret],
-    ["Encryption", external && (secret || side.encryptionInTransit ? "TLS" : "none")], ["CA secret", side.encryptionInTransit?.rootCaCertificate],
+    ["Token endpoint", oauth?.tokenEndpointUrl], ["Scopes", oauth?.scope], ["Endpoint's CA secret", oauth?.tokenEndpointTlsCertificateArn],
+    ["Encryption", external && ((side.encryptionInTransit ? side.encryptionInTransit.encryptionType === "TLS" : secret) ? "TLS" : "none")], ["CA secret", side.encryptionInTransit?.rootCaCertificate],
     ["Subnets", side.vpcConfig?.subnetIds?.join(", ")], ["Security groups", side.vpcConfig?.securityGroupIds?.join(", ")],
     ["Failed logins", printKnown(reported?.authErrors)], ["Throttled", printKnown(reported?.throttleMs, duration)]]),
   { key: title, actions: typeof reachable !== "boolean" ? badge("", "unknown") : badge(reachable ? "good" : "bad", reachable ? "reachable" : "unreachable") });
@@ -120,7 +122,8 @@ function sideCard(title, side, reported) {
 function listOptions(r, flow) {
   const { group, bucket, prefix } = readDestinations(toLoggingInfo(r)), topics = flow.topicReplication;
   return settingsList([["Records to copy", new Map(POSITIONS).get(topics.startingPosition.type)], ["Topic names", new Map(NAMINGS).get(topics.topicNameConfiguration.type)],
-    ["Compression", flow.targetCompressionType.toLowerCase()], ["Offset mode", flow.consumerGroupReplication.consumerGroupOffsetSyncMode.toLowerCase()],
+    ["Compression", flow.keepSourceCompression ? "same as the source" : flow.targetCompressionType.toLowerCase()], ["Way back", flow.wayBack && "yes"],
+    ["Offset mode", flow.consumerGroupReplication.consumerGroupOffsetSyncMode.toLowerCase()],
     ["Log group", group || "off"], ["Log bucket", bucket ? `s3://${bucket}/${prefix}` : "off"], ["Role", r.serviceExecutionRoleArn], ["ARN", r.replicatorArn], ["Created", when(r.creationTime)]]);
 }
 

@@ -150,6 +150,27 @@ def an_external_source_with_a_wrong_id_fails_with_its_reason() -> None:
     DEV.klamm("replicator", "delete", "wrong-id")
 
 
+def a_way_back_with_oauth_has_an_equivalent_command() -> None:
+    """The brokers have no SASL listener, and klammd issues no tokens, so the replicator never runs."""
+    secret = DEV.client("secretsmanager").create_secret(
+        Name="old-client", SecretString=json.dumps({"client_id": "mirror", "client_secret": "not-shown"}))["ARN"]
+    with open_console(BROWSER, make_link(DEV), "#/replicators") as page:
+        page.click("button", "Create replicator")
+        for name, text in (("wayBack", "Yes"), ("naming", "Identical"), ("source", "standby"), ("target", "External"),
+                           ("targetLogin", "SASL/OAUTHBEARER"), ("targetEncryption", "None")):
+            choose(page, f"dialog [name={name}]", text)
+        for name, text in (("name", "back"), ("role", ROLE), ("targetBrokers", DEV.bootstrap), ("targetId", "A" * 22),
+                           ("targetSecret", secret), ("targetTokenUrl", f"{DEV.endpoint}/token")):
+            page.type(f"dialog [name={name}]", text)
+        check_appearance(page, "replicator-create-oauth")
+        command = " ".join(confirm(page, "Create replicator"))
+        for option in (f"--target-oauth={secret}", "--target-plaintext", "--way-back on", "--copy-acls off"):
+            assert option in command, command
+        assert "SASL/OAUTHBEARER" in read_card(page, "Target") and "Encryption\nnone" in read_card(page, "Target")
+        page.says("Way back\nyes")
+    DEV.klamm("replicator", "delete", "back")
+
+
 def a_loss_is_accepted_and_the_cutover_completes() -> None:
     DEV.klamm("topic", "create", "standby", "large", "--partitions", "1", "--config", "max.message.bytes=1000")
     with run_replicator("large", "--copy-configs", "off"), \
@@ -243,4 +264,4 @@ if __name__ == "__main__":
         DEV.klamm("cluster", "create", "standby")
         run([a_replicator_is_created_edited_and_deleted, an_external_source_with_a_wrong_id_fails_with_its_reason,
              a_loss_is_accepted_and_the_cutover_completes, buttons_follow_the_permissions,
-             unknown_large_and_hostile_statuses_are_shown_as_they_are])
+             a_way_back_with_oauth_has_an_equivalent_command, unknown_large_and_hostile_statuses_are_shown_as_they_are])
