@@ -46,15 +46,14 @@ static void add_replicator(struct fleet *f, const struct replicator *old, const 
             foresee_risk(ret, FORESEE_MEDIUM,
                          "Replicator %s would stop copying. A new replicator cannot resume at its positions.",
                          r->owner.name);
-    } else if (strcmp(old->current_version, r->current_version) != 0) {
+    } else if (strcmp(old->current_version, r->current_version) != 0 ||
+               (json_equal(old->cutover, r->cutover) && !json_equal(old->owner.fleet, r->owner.fleet))) {
         task_plan_add_step(ret, t, "apply");
     } else if (!json_equal(old->cutover, r->cutover)) {
         task_plan_add_step(ret, t, json_object_size(r->cutover) ? "verify" : "cancel");
     } else if (!json_equal(old->resolutions, r->resolutions)) {
         task_plan_add_step(ret, t, "apply");
         add_decisions(f, r, ret);
-    } else if (!json_equal(old->owner.fleet, r->owner.fleet)) {
-        task_plan_add_step(ret, t, "apply");
     }
     add_blocks(old, r, ret);
 }
