@@ -189,7 +189,7 @@ static void schedule_next_fetch(struct request *r, const struct partition *last_
         f->busy_until_ms = c->now_ms + BUSY_MS;
     else if (f->fetch_at_ms <= c->now_ms)
         f->fetch_at_ms = c->now_ms + PACE_MS + (int64_t)r->partitions_n / PARTITIONS_PER_MS;
-    /* A broker fills a response in the order of the request, and exceeds the limit only for the first data. */
+    /* A broker fills a response in request order, and exceeds the limit only for its first batch. */
     for (size_t i = 1; i < r->partitions_n && !starved; i++)
         starved = r->partitions[i]->is_starved ? r->partitions[i] : NULL;
     for (size_t i = 0; i < c->selected_n && last_served; i++)

@@ -27,7 +27,7 @@ static err_t judge_origin(const struct round *r, const json_t *question, struct 
     for (size_t i = 0; i < resolver->opposites.n; i++)
         n += ledger_get_mapping(resolver->opposites.items[i], topic, p->index, &opposites[n]) &&
              topic_ids_match(&opposites[n].position->target_topic_id, &p->topic->ids[REPLICATOR_SOURCE]);
-    /* A replicator writes only in transactions. Without one, another tool can have carried the header here. */
+    /* A replicator writes only in transactions. If there is none, another tool carried the header. */
     if (!json_get_bool(question, "isTransactional")) {
         *ret = (struct origin_verdict){ !n, n > 0, INT64_MAX };
         return ERR_OK;

@@ -24,7 +24,7 @@ void auditor_done(struct auditor *a);
 /* The next run takes the current ends of the logs as its goals. If it `rechecks`, the audits that have found
  * a fault start over. */
 void auditor_begin_pass(struct auditor *a, bool rechecks);
-/* Works on the topics of `t` whose source names are in `topics`. Unless it `concludes`, it only works ahead on
+/* Works on the source topics named in `topics`. Unless it `concludes`, it only works ahead on
  * long logs. Returns ERR_OK when the pass is complete, and ERR_BUSY if it only needs more time. */
 err_t auditor_run(struct auditor *a, struct round *r, struct topology *t, const struct map *topics,
                   bool concludes, struct why *reterr);

@@ -42,7 +42,7 @@ static struct listed_group convert_group(const struct kf_list_groups_response_li
     return listed;
 }
 
-/* Before Apache Kafka 2.6, only DescribeGroups has the states. A group that it leaves out may have members. */
+/* Before Apache Kafka 2.6, only DescribeGroups has the states. An omitted group may have members. */
 static err_t add_states(struct kf_cluster *s, int32_t node, const struct kf_list_groups_response *listed,
                         struct arena *a, struct why *reterr)
 {

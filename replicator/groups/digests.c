@@ -7,7 +7,7 @@
 
 #include "common/search.h"
 
-enum { FETCH_BYTES = 256 << 10, DOUBLINGS_MAX = 4, WINDOW_BYTES_MAX = 4 << 20 };
+enum { FETCH_BYTES = 512 << 10, DOUBLINGS_MAX = 3, WINDOW_BYTES_MAX = 4 << 20 };
 
 void digest_reader_done(struct digest_reader *r)
 {
@@ -89,7 +89,7 @@ static err_t fill_window(struct digest_reader *r, int64_t offset, struct why *re
     if (r->fetches_left && --*r->fetches_left < 0)
         return why(reterr, ERR_BUSY, "%.*s-%d has been checked up to offset %lld", STR_ARG(r->address.topic),
                    r->address.partition, (long long)offset);
-    if (!r->window_to || offset != r->window_to || r->window.n >= WINDOW_BYTES_MAX)
+    if (r->fetches_left || !r->window_to || offset != r->window_to || r->window.n >= WINDOW_BYTES_MAX)
         r->fetches = 0;
     else if (r->fetches < DOUBLINGS_MAX)
         r->fetches++;

@@ -20,7 +20,7 @@ struct digest_reader {
     int *fetches_left; /* NULL: no limit */
     struct buf window; /* the digests of the last fetch */
     int64_t window_from, window_to;
-    int fetches; /* consecutive ones, which grow */
+    int fetches; /* consecutive ones, which grow unless their number is limited */
 };
 
 void digest_reader_done(struct digest_reader *r);

@@ -78,7 +78,7 @@ static err_t find_copy(const struct mapping *m, int64_t offset, struct pair *ret
 }
 
 /* Finds the first record at or after `offset` that came from the target's current topic. If its run was
- * deleted or precedes a truncation, the result is the start of the target's log, with a source offset of -1. */
+ * deleted or precedes a truncation, the result is the target's log start, with a source offset of -1. */
 static err_t find_original(const struct mapping *m, int64_t offset, struct pair *ret)
 {
     struct chunk c;

@@ -1,5 +1,5 @@
-/* Checks each group's actual offsets at the target, whoever committed them: the records that the group has not
- * read must be the same on both sides. */
+/* Checks each group's actual offsets at the target, whoever committed them: the records that the group has
+ * not read must be the same on both sides. */
 #include "replicator/groups/spans.h"
 #include "replicator/groups/verify.h"
 
@@ -130,7 +130,7 @@ struct place {
     const struct replicated_partition *partition;
 };
 
-/* Whether the group's consumers are known to run at the target, so that its offsets there are the true ones. */
+/* Whether the group is known to run at the target, so that its offsets there are the true ones. */
 static bool lives_at_target(const struct round *r, struct str group, const struct place *at, int64_t offset)
 {
     const struct notes *notes = &r->resolver->own->notes;

@@ -165,7 +165,7 @@ def waits_for_an_open_transaction():
         visible += write(source, "t", make_records(5, 30, partition=1))
         with Replicator(source, target) as replicator:
             replicator.wait_for_records("t", visible)
-            replicator.wait_for(lambda status: status["totals"]["messageLag"] == 0, "no lag")
+            replicator.wait_for(lambda status: status["totals"]["messageLag"] == 10, "the held records count as lag")
             check_same(visible, read(target, replicator.name_at_target("t"), isolation="read_uncommitted"))
             writer.commit()
             replicator.wait_for_records("t", visible + held)

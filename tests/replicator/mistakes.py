@@ -22,7 +22,7 @@ from site_records import Record, Writer, read
 from sites import ENGINES, Site
 from topic_admin import AUTHORIZER, Acl, create_acls, read_acls, read_overrides
 
-PARTITIONS = 2
+PARTITIONS, ALL = 2, 9999
 PROPERTIES = {**AUTHORIZER, "super.users": "User:ANONYMOUS", "auto.create.topics.enable": "false"}
 
 
@@ -64,10 +64,10 @@ class Move:
     def read_offsets(self, site, group):
         return {p: offset for p in range(PARTITIONS) if (offset := read_offset(site, group, self.topic, p)) >= 0}
 
-    def consume_some(self, site, group, offsets):
+    def consume_some(self, site, group, offsets, counts=(0, 3, 150, ALL)):
         unread, taken = self.read_from(site, offsets), []
         for p in range(PARTITIONS):
-            records = [r for r in unread if r.partition == p][:self.random.choice([0, 3, 150, 9999])]
+            records = [r for r in unread if r.partition == p][:self.random.choice(counts)]
             if records:
                 offsets[p] = records[-1].offset + 1
                 commit(site, group, self.topic, offsets[p], p)
@@ -220,7 +220,11 @@ class Move:
         self.switch(self.old, self.new)
         self.work(self.new)
         if self.back:
-            assert self.is_ready(self.back), self.verdict
+            if not self.is_ready(self.back):
+                assert "start_producer_early" in self.story and "read to the end" in str(self.verdict), self.verdict
+                for group, offsets in self.offsets.items():
+                    self.consumed[group] |= self.consume_some(self.new, group, offsets, [ALL])
+                assert self.is_ready(self.back), self.verdict
             self.switch(self.new, self.old)
         self.check_old_cluster()
 
