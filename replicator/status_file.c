@@ -46,19 +46,14 @@ static json_t *list_problems(struct status_history *h, const json_t *all, json_t
     return list;
 }
 
-/* The copier sees each partition of a blocked topic as unavailable, which would hide the cause. */
-static void drop_symptoms(json_t *all)
+/* The copier reports each blocked or withheld partition as unavailable, which would hide the cause. */
+static void drop_symptoms(json_t *all, const json_t *closed)
 {
-    json_auto_t *blocked = json_object();
-    const json_t *problem;
-    size_t i;
+    for (size_t i = json_array_size(all); i--;) {
+        const json_t *problem = json_array_get(all, i);
+        json_int_t first = json_get_int_or(closed, json_get_text_or_empty(problem, "topic"), INT32_MAX);
 
-    json_array_foreach (all, i, problem)
-        if (json_has_text(problem, "code", replicator_problem_code(PROBLEM_TARGET_BLOCKED)))
-            json_object_set_new(blocked, json_get_text(problem, "topic"), json_true());
-    for (i = json_array_size(all); i--;) {
-        problem = json_array_get(all, i);
-        if (json_object_get(blocked, json_get_text_or_empty(problem, "topic")) &&
+        if (json_get_int(problem, "partition") >= first &&
             json_has_text(problem, "code", replicator_problem_code(PROBLEM_TARGET_PARTITION_UNAVAILABLE)))
             json_array_remove(all, i);
     }
@@ -90,7 +85,7 @@ json_t *status_compose(struct status_history *h, struct board *board, const char
     for (int slot = 0; slot < BOARD_SLOTS; slot++)
         if (slot == BOARD_COPY || json_is_true(json_object_get(status, "verified")))
             json_array_extend(all, json_object_get(parts[slot], "problems"));
-    drop_symptoms(all);
+    drop_symptoms(all, json_object_get(parts[BOARD_TOPICS], "closed"));
     json_object_del(status, "verified");
     json_object_del(status, "origins");
     add_handover(status, parts[BOARD_TOPICS]);

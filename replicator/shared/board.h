@@ -10,7 +10,8 @@
  *   BOARD_TOPICS  {problems, limits: {<target topic>: limits}, inquiries: {<source topic>: id}}. The copier
  *                 writes to a topic, including the state topic, only once it is in `limits`, and not while
  *                 `maxMessageBytes` is 0. `blocks` and `finish` are those of api/replicator/handover.h, and
- *                 `previews` has the `finish` of each source topic.
+ *                 `previews` has the `finish` of each source topic. `closed` has the first partition of each
+ *                 source topic that is blocked at the target, or whose creation is withheld.
  *   BOARD_GROUPS  {problems, groups, cutover, origins, ownRecords: {<source topic>: {id, found}}}
  *
  *   limits  {maxMessageBytes, minInSyncReplicas, source: log, target: log}; `source` only if it is readable

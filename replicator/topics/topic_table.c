@@ -210,11 +210,17 @@ bool topic_table_refresh(struct topic_table *t)
 /* Adding NULL to an array or an object has no effect. */
 static void add_topic(const struct synced_topic *topic, json_t *post)
 {
+    bool is_blocked =
+        json_has_text(topic->problems[STEP_LIMITS], "code", replicator_problem_code(PROBLEM_TARGET_BLOCKED));
+
     for (int step = 0; step < TOPIC_STEPS; step++) {
         json_array_append_new(json_object_get(post, "problems"), json_deep_copy(topic->problems[step]));
         json_array_append_new(json_object_get(post, "problems"), json_deep_copy(topic->holds[step].problem));
     }
     json_object_set_new(json_object_get(post, "limits"), topic->target_name, json_deep_copy(topic->limits));
+    if (is_blocked || topic->holds[STEP_CREATION].problem)
+        json_object_set_new(json_object_get(post, "closed"), topic->name,
+                            json_integer(is_blocked ? 0 : topic->partitions));
     if (topic->preview)
         json_object_set_new(json_object_get(post, "previews"), topic->name, json_deep_copy(topic->preview));
     if (topic->inquiry_ms)
@@ -223,9 +229,9 @@ static void add_topic(const struct synced_topic *topic, json_t *post)
 
 void topic_table_post(struct topic_table *t)
 {
-    json_t *post = json_pack("{s:[o*], s:{}, s:{}, s:{}, s:o, s:o*}", "problems",
-                             json_deep_copy(t->acl_problem), "limits", "inquiries", "previews", "blocks",
-                             json_deep_copy(t->blocks), "finish", json_deep_copy(t->finish));
+    json_t *post = json_pack("{s:[o*], s:{}, s:{}, s:{}, s:{}, s:o, s:o*}", "problems",
+                             json_deep_copy(t->acl_problem), "limits", "inquiries", "previews", "closed",
+                             "blocks", json_deep_copy(t->blocks), "finish", json_deep_copy(t->finish));
 
     add_topic(&t->state, post);
     for (size_t i = 0; i < t->topics_n; i++)
