@@ -10,6 +10,8 @@
 
 #define SERVICE_PRINCIPAL "kafka.amazonaws.com"
 
+enum { CALLER_SESSION_MS = 300000 };
+
 static const json_t *find_role(const struct role_use *u)
 {
     const char *name = strrchr(u->role_arn, '/');
@@ -50,8 +52,12 @@ static bool trusts_service(const struct role_use *u, const json_t *role)
 
 static err_t assume_role(const struct role_use *u, const char **ret_id, struct why *reterr)
 {
-    const json_t *role = find_role(u);
+    const json_t *role = u->call ? NULL : find_role(u);
 
+    if (u->call) {
+        *ret_id = u->call->caller->id;
+        return ERR_OK;
+    }
     if (!role)
         return why(reterr, ERR_NOT_FOUND, "The service execution role %.200s does not exist.", u->role_arn);
     if (!trusts_service(u, role))
@@ -69,6 +75,11 @@ static struct call begin_call(const struct role_use *u, struct arena *arena, con
     const char *account = u->config->account_id;
     struct caller *who = arena_new(arena, struct caller);
 
+    if (u->call)
+        return (struct call){ .store = u->store, .config = u->config, .arena = arena, .now_ms = u->now_ms,
+                              .service = s, .caller = u->call->caller, .secure = u->call->secure,
+                              .access_key = u->call->access_key, .source_ip = u->call->source_ip,
+                              .user_agent = u->call->user_agent, .referer = u->call->referer };
     *who = (struct caller){ .role = find_role(u), .role_arn = u->role_arn, .session = true,
                             .issued_ms = u->now_ms };
     who->owner_id = json_get_text_or_empty(who->role, "id");
@@ -104,17 +115,55 @@ static err_t read_secret(const struct role_use *u, const char *secret_arn, struc
     return e;
 }
 
+/* Returns patterns for the managed clusters of a CreateReplicator request, and for their resources. */
+static json_t *list_cluster_resources(const json_t *request)
+{
+    json_t *patterns = json_array(), *side;
+    size_t i;
+
+    json_array_foreach (json_object_get(request, "kafkaClusters"), i, side) {
+        const char *path =
+            strchr(json_get_text_or_empty(json_object_get(side, "amazonMskCluster"), "mskClusterArn"), '/');
+
+        if (path)
+            json_array_append_new(patterns, json_sprintf("arn:aws:kafka:*:*:*%s*", path));
+    }
+    return patterns;
+}
+
+/* A node receives the caller's session, so it must work only at the brokers of the request's clusters. A
+ * session has only one policy, so an existing one is extended. */
+static json_t *build_session_policy(const struct call *c)
+{
+    const struct caller *who = c->caller;
+    json_t *policy = who->session_policy ? json_loads(who->session_policy, 0, NULL)
+                                         : json_pack("{s:s, s:{s:s, s:s, s:s}}", "Version", "2012-10-17",
+                                                     "Statement", "Effect", "Allow", "Action", "*",
+                                                     "Resource", "*");
+    json_t *given = json_object_get(policy, "Statement");
+    json_t *all = json_pack("[{s:s, s:s, s:s}, {s:s, s:s, s:o}]", "Effect", "Deny", "NotAction",
+                            "kafka-cluster:*", "Resource", "*", "Effect", "Deny", "Action", "*",
+                            "NotResource", list_cluster_resources(c->body));
+
+    (void)(json_is_array(given) ? json_array_extend(all, given) : json_array_append(all, given));
+    json_object_set_new(policy, "Statement", all);
+    return policy;
+}
+
 static err_t start_session(const struct role_use *u, int64_t expires_ms, json_t **ret, struct why *reterr)
 {
     OWNED_ARENA arena = { 0 };
     struct call c = begin_call(u, &arena, &sts_service);
-    struct iam_token token = { .principal = str_of(c.caller->arn), .role = str_of(u->role_arn),
-                               .expires_ms = expires_ms };
+    const struct caller *who = c.caller;
+    const char *owner = who->role_arn ? who->role_arn : who->arn;
+    json_auto_t *policy = u->call ? build_session_policy(u->call) : NULL;
+    struct iam_token token = { .principal = str_of(who->arn), .role = str_of(owner), .policy = policy,
+                               .tags = who->session_tags, .source_identity = str_of(who->source_identity),
+                               .expires_ms = u->call ? u->now_ms + CALLER_SESSION_MS : expires_ms };
     json_auto_t *credentials = session_new(&c, &token);
 
     if (!credentials)
-        return why(reterr, ERR_INVALID, "No session of the role %.200s can be started: %s", u->role_arn,
-                   c.why.text);
+        return why(reterr, ERR_INVALID, "No session of %.200s can be started: %s", owner, c.why.text);
     *ret = json_pack("{s:s, s:s, s:s}", "accessKeyId", json_get_text_or_empty(credentials, "AccessKeyId"),
                      "secretAccessKey", json_get_text_or_empty(credentials, "SecretAccessKey"),
                      "sessionToken", json_get_text_or_empty(credentials, "SessionToken"));

@@ -88,7 +88,7 @@ static void want(struct exams *x, const json_t *o)
     e = find(x, a.id);
     if (e)
         e->listed = true;
-    if (e || a.action != ASK_EXAMINE)
+    if (e || a.action != ASK_EXAMINE || a.with) /* agent/tasks takes those with a task */
         ask_done(&a);
     else
         begin(x, &a);

@@ -542,6 +542,16 @@ json_t *task_report(struct task *t, size_t *room)
     return item;
 }
 
+json_t *task_get_status(const struct task *t)
+{
+    return t->file.status;
+}
+
+const char *task_get_failure(const struct task *t)
+{
+    return t->reason;
+}
+
 bool task_is_listed(const struct task *t, const json_t *items)
 {
     return task_find_item(items, t->owner_id, t->index);

@@ -38,6 +38,11 @@ void task_tick(struct task *t);
 /* Returns a new item for a report. It has the status if that is due and fits into `*room`, which shrinks. */
 json_t *task_report(struct task *t, size_t *room);
 
+/* The last status of the running process, borrowed, or NULL. */
+json_t *task_get_status(const struct task *t);
+/* Why the last process ended or did not start; empty if none did. */
+const char *task_get_failure(const struct task *t);
+
 /* Whether `items`, a list of the task's kind, has it. */
 bool task_is_listed(const struct task *t, const json_t *items);
 bool task_is_down(const struct task *t);

@@ -16,7 +16,7 @@ struct tasks *tasks_free(struct tasks *all);
 void tasks_start(struct tasks *all);
 /* Applies the answer to a poll, which may be NULL. */
 void tasks_want(struct tasks *all, const json_t *answer);
-/* Adds the member of each kind to `report`. */
+/* Adds the member of each kind to `report`, and the results of examinations to its `answers`. */
 void tasks_report(struct tasks *all, json_t *report);
 
 /* Whether the node still has the task with that result of task_make_id. */

@@ -23,7 +23,11 @@
  * `status` is included when its state, revision or problems have changed, and otherwise about every
  * TASK_STATUS_EVERY_MS. It is always a current status of the running process, so klammd keeps the last one,
  * and treats it as unknown after TASK_STATUS_FRESH_MS or when the state is not TASK_PROCESS_RUNNING. The
- * agent shortens its lists if they do not fit into a report. */
+ * agent shortens its lists if they do not fit into a report.
+ *
+ * An ASK_EXAMINE (ask.h) whose `with` is an item of an answer, plus `kind` and `timeoutMs`, runs that task
+ * until its state is TASK_FINISHED, it exits or the time ends. Reports do not list it. The answer has its
+ * last `status`, and a `message` if it failed. An older agent examines its node, and returns neither. */
 #ifndef KLAMM_API_AGENT_TASKS_H
 #define KLAMM_API_AGENT_TASKS_H
 
@@ -33,6 +37,8 @@
 #include "api/agent/task_kinds.h"
 #include "common/err.h"
 
+#define TASK_FINISHED "FINISHED"
+
 enum {
     AGENT_TASKS_MAX = 100, /* of one kind on one node */
     TASK_ID_MAX = 64,
@@ -41,6 +47,7 @@ enum {
     TASK_STATUS_BYTES_MAX = 1 << 20,
     TASK_STATUS_EVERY_MS = 2000,
     TASK_STATUS_FRESH_MS = 15000,
+    TASK_ANSWER_MS = 1500, /* how long klammd waits beyond the timeout of an examination */
 };
 
 /* The pointers are borrowed; after decoding, from the document. */

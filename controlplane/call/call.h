@@ -61,6 +61,9 @@ struct call {
     void (*finish)(struct call *c, const json_t *answer);
     void (*dry_finish)(struct call *c, const json_t *answer); /* that of the operation itself */
 
+    /* If set, this node's agent gets `ask` instead: an examination by a task (api/agent/tasks.h). */
+    struct node *asked_node;
+
     /* If set, `finish` gets the results of a check of this node instead (fleet/nodes/node_check.h). In a dry
      * run, `answer` already holds the plan by then. */
     const char *checked_node;

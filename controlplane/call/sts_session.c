@@ -137,7 +137,9 @@ bool session_find(struct call *c, const struct sigv4_claim *claim, struct caller
                     "The security token included in the request is expired");
     if (e)
         return false;
-    good = str_eq(t.id, claim->access_key) && find_owner(c, &t, who);
+    /* A user's session has a policy only if it was made for brokers (controlplane/service_role.c). Here, the
+     * policy would not restrict an administrator. */
+    good = str_eq(t.id, claim->access_key) && find_owner(c, &t, who) && (who->role || !t.policy);
     if (good) {
         take(c, &t, who);
         *ret_secret = secret_of(c, sealing, &t);

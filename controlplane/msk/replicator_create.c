@@ -55,11 +55,11 @@ static const char *identify_side(struct call *c, json_t *side)
     return id;
 }
 
-static void check_sides(struct call *c, const char *arn, json_t *request)
+static void check_sides(struct call *c, const char *arn, json_t *request, bool needs_role)
 {
     const char *role_arn = json_get_text(request, "serviceExecutionRoleArn");
     const char *ids[REPLICATOR_SIDES], *aliases[REPLICATOR_SIDES];
-    bool has_role = check_role(c, role_arn);
+    bool has_role = needs_role && check_role(c, role_arn);
 
     for (size_t i = 0; i < REPLICATOR_SIDES; i++) {
         json_t *side = json_array_get(json_object_get(request, "kafkaClusters"), i);
@@ -115,21 +115,16 @@ static struct replicator *add_replicator(struct call *c, const char *arn, const 
     return r;
 }
 
-static void store_new_replicator(struct call *c, const char *arn, const json_t *request,
-                                 const size_t *indexes)
+static void store_new_replicator(struct call *c, const json_t *request)
 {
-    const json_t *clusters = json_object_get(request, "kafkaClusters");
-    const char *source =
-        json_get_text(json_array_get(clusters, indexes[REPLICATOR_SOURCE]), "kafkaClusterAlias");
-    const char *target =
-        json_get_text(json_array_get(clusters, indexes[REPLICATOR_TARGET]), "kafkaClusterAlias");
+    const char *source = json_get_text(json_object_get(request, "flow"), "sourceKafkaClusterAlias");
+    const char *target = json_get_text(json_object_get(request, "flow"), "targetKafkaClusterAlias");
     json_t *aliases =
         json_pack("{s:s, s:s}", "sourceKafkaClusterAlias", source, "targetKafkaClusterAlias", target);
     struct replicator *r;
 
     store_begin(c->store);
-    r = add_replicator(c, arn, request);
-    json_object_update(r->flow, aliases);
+    r = add_replicator(c, json_get_text(request, "arn"), request);
     store_put_event(c->store, r->owner.arn, "REPLICATOR_CREATED", aliases,
                     "Replicator %s was created to copy from %s to %s.", r->owner.name, source, target);
     rest_commit_replicator(c, r);
@@ -138,7 +133,7 @@ static void store_new_replicator(struct call *c, const char *arn, const json_t *
                           "replicatorState", store_owner_state_name(r->owner.state));
 }
 
-void rest_create_replicator(struct call *c)
+json_t *rest_validate_replicator(struct call *c, bool has_role)
 {
     struct refusal refusal = { 0 };
     size_t indexes[REPLICATOR_SIDES] = { 0 };
@@ -147,12 +142,29 @@ void rest_create_replicator(struct call *c)
 
     if (!request) {
         call_bad(c, refusal.parameter, "%s", refusal.why.text);
-        return;
+        return NULL;
     }
     arn = allow_arn(c, "kafka", arena_printf(c->arena, "replicator/%s/%s", name, rest_new_uuid(c->arena)));
     check_name_and_quota(c, name);
-    check_sides(c, arn, request);
+    check_sides(c, arn, request, has_role);
     logging_check_replicator(c, json_object_get(request, "logDelivery"), NULL);
-    if (!call_refused(c))
-        store_new_replicator(c, arn, request, indexes);
+    if (call_refused(c))
+        return NULL;
+    for (enum replicator_side side = 0; side < REPLICATOR_SIDES; side++) {
+        const json_t *cluster = json_array_get(json_object_get(request, "kafkaClusters"), indexes[side]);
+
+        json_object_set(json_object_get(request, "flow"),
+                        side == REPLICATOR_SOURCE ? "sourceKafkaClusterAlias" : "targetKafkaClusterAlias",
+                        json_object_get(cluster, "kafkaClusterAlias"));
+    }
+    json_object_set_new(request, "arn", json_string(arn));
+    return json_incref(request);
+}
+
+void rest_create_replicator(struct call *c)
+{
+    json_auto_t *request = rest_validate_replicator(c, true);
+
+    if (request)
+        store_new_replicator(c, request);
 }

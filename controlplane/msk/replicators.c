@@ -175,23 +175,29 @@ static void apply_update(struct call *c, struct replicator *r, json_t *flow, jso
     c->answer = shape_state(r);
 }
 
+json_t *rest_validate_replicator_update(struct call *c, const struct replicator *r)
+{
+    const json_t *sides[] = { store_replicator_side(r, REPLICATOR_SOURCE),
+                              store_replicator_side(r, REPLICATOR_TARGET) };
+    struct refusal refusal = { 0 };
+    json_t *update = validate_replication_update(c->body, r->flow, sides, &refusal);
+
+    if (!update)
+        call_bad(c, refusal.parameter, "%s", refusal.why.text);
+    return update;
+}
+
 /* An UPDATING replicator accepts another update, so that one which cannot finish can be corrected. */
 void rest_update_replication_info(struct call *c)
 {
     struct replicator *r = rest_find_replicator(c);
-    const json_t *sides[REPLICATOR_SIDES];
-    struct refusal refusal = { 0 };
     json_auto_t *update = NULL;
 
     if (!r)
         return;
-    for (enum replicator_side side = 0; side < REPLICATOR_SIDES; side++)
-        sides[side] = store_replicator_side(r, side);
     (void)rest_check_replicator_runs(c, r, "update");
     check_version(c, r, str_of(json_string_value(json_object_get(c->body, "currentVersion"))));
-    update = validate_replication_update(c->body, r->flow, sides, &refusal);
-    if (!update)
-        call_bad(c, refusal.parameter, "%s", refusal.why.text);
+    update = rest_validate_replicator_update(c, r);
     if (!call_refused(c))
         apply_update(c, r, json_object_get(update, "flow"), json_object_get(update, "logDelivery"));
 }

@@ -15,6 +15,12 @@ void rest_list_replicators(struct call *c);
 void rest_update_replication_info(struct call *c);
 void rest_delete_replicator(struct call *c);
 
+/* Applies the rules of CreateReplicator to the body, and those about the role only if `has_role`. Returns the
+ * result of validate_replicator with all aliases and a new `arn`, or refuses the call and returns NULL. */
+json_t *rest_validate_replicator(struct call *c, bool has_role);
+/* Returns the result of validate_replication_update for the body, or refuses the call and returns NULL. */
+json_t *rest_validate_replicator_update(struct call *c, const struct replicator *r);
+
 bool rest_is_replicator_arn(const char *text);
 /* Returns the replicator of the path's first parameter, or refuses the call and returns NULL. */
 struct replicator *rest_find_replicator(struct call *c);

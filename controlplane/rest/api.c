@@ -1,5 +1,6 @@
 #include "controlplane/rest/api.h"
 
+#include "api/agent/tasks.h"
 #include "api/aws/sigv4.h"
 #include "api/rest/view.h"
 #include "common/clock.h"
@@ -296,6 +297,16 @@ static void wait_for_nodes(struct http_request *r, struct call *c, struct arena 
     http_park(r, w, on_cancelled);
     if (!call_refused(c) && c->finish && c->asked) {
         wait_for_broker(w, &c->ask);
+        return;
+    }
+    if (!call_refused(c) && c->finish && c->asked_node) {
+        int wait_ms = (int)json_integer_value(json_object_get(c->ask.with, "timeoutMs")) + TASK_ANSWER_MS;
+
+        w->pending = fleet_ask_node(c->fleet, c->asked_node, wait_ms, &c->ask, on_answer, w);
+        if (w->pending)
+            return;
+        call_refuse(&w->call, 503, "ServiceUnavailableException", "", "The node's agent has disconnected.");
+        conclude(w);
         return;
     }
     ask_done(&c->ask);

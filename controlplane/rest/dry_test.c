@@ -435,7 +435,7 @@ static void no_change_of_the_api_does_anything_when_it_is_dry(void **state)
     for (const struct aws_operation *r = kafka_routes; r->name; r++, n++) {
         const struct example *e = example_of(r->name);
 
-        if (strcmp(r->method, "GET") == 0 || !r->handle)
+        if (r->effect == AWS_READS || !r->handle)
             continue;
         if (!e)
             fail_msg("%s may change something: give it an example here", r->name);

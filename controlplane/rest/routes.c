@@ -7,6 +7,7 @@
 #include "controlplane/admin/control_plane.h"
 #include "controlplane/aws/pca/pca.h"
 #include "controlplane/admin/firewall.h"
+#include "controlplane/admin/replicator_check.h"
 #include "controlplane/admin/replicators.h"
 #include "controlplane/admin/restore.h"
 #include "controlplane/aws/ec2/klamm_groups.h"
@@ -221,6 +222,11 @@ const struct aws_operation kafka_routes[] = {
             "/klamm/v1/security-groups/{}/members", "Makes client addresses members of a group."),
     CHANGES("KlammRemoveSecurityGroupMember", rest_klamm_remove_security_group_member, "DELETE",
             "/klamm/v1/security-groups/{}/members", "Removes client addresses from a group."),
+    READS("KlammCheckNewReplicator", rest_klamm_check_new_replicator, "POST", "/klamm/v1/replicator-check",
+          "Lists what would go wrong with a CreateReplicator request, and needs its permissions too.",
+          .discloses = true),
+    READS("KlammCheckReplicator", rest_klamm_check_replicator, "POST", "/klamm/v1/replicators/{}/check",
+          "Checks an existing replicator, and needs the permissions to create it too.", .discloses = true),
     READS("KlammDescribeReplicatorStatus", rest_klamm_describe_replicator_status, "GET",
           "/klamm/v1/replicators/{}/status", "Returns a replicator's lag, latency and problems."),
     READS("KlammListReplicatorEvents", rest_klamm_list_replicator_events, "GET",

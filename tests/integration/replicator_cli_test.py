@@ -1,9 +1,11 @@
 """`klamm replicator` as an operator uses it, and the commands of docs/guides/replicator.md."""
+import contextlib
 import json
 import os
 import pty
 import re
 import signal
+import socket
 import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -122,6 +124,33 @@ def check_way_back(k, sides):
         expect(k, 0, "delete back")
 
 
+def log_in(k, iam, *denied):
+    """Returns the option for a new user who may do everything except these actions."""
+    name = f"user-{os.urandom(4).hex()}"
+    policy = {"Version": "2012-10-17", "Statement": {"Effect": "Allow", "NotAction": denied, "Resource": "*"}}
+    iam.create_user(UserName=name)
+    iam.put_user_policy(UserName=name, PolicyName="p", PolicyDocument=json.dumps(policy))
+    key = iam.create_access_key(UserName=name)["AccessKey"]
+    with open(k.dir / "credentials", "a") as file:
+        file.write(f"[{name}]\naws_access_key_id = {key['AccessKeyId']}\n"
+                   f"aws_secret_access_key = {key['SecretAccessKey']}\n")
+    return f"--profile {name}"
+
+
+def check_permissions_of_check(k, sides):
+    iam, credentials = k.client("iam"), (k.dir / "credentials").read_text()
+    new = f"new {sides} --source-scram user"
+    with_role = f"{new} --role {list_roles(k)[0]}"
+    for action, refused in (("kafka:CreateReplicator", (new, with_role, "first")), ("iam:CreateRole", (new,)),
+                            ("iam:PassRole", (new, with_role, "first")), ("secretsmanager:GetSecretValue", (new,))):
+        user = log_in(k, iam, action)
+        for line in (new, with_role, "first"):
+            assert (action in expect(k, 1 if line in refused else 4, f"check {line} {user}")) == (line in refused)
+    assert "were not checked" in expect(k, 0, f"create {new} --no-wait {log_in(k, iam, 'klamm:*')}")
+    expect(k, 0, "delete new")
+    (k.dir / "credentials").write_text(credentials)
+
+
 def options_become_requests_that_the_aws_sdk_reads_back():
     """Without nodes, no process starts, so nothing connects to the two addresses."""
     with Parts() as k:
@@ -148,6 +177,9 @@ def options_become_requests_that_the_aws_sdk_reads_back():
         assert re.search("^lag +unknown$", expect(k, 0, "status first"), re.M)
         assert "CREATING" in expect(k, 1, "cutover first")
         check_way_back(k, sides)
+        assert "no node is connected" in expect(k, 4, "check first")
+        assert '"username"' in expect(k, 1, f"check new {sides} --source-scram key")
+        check_permissions_of_check(k, sides)
 
         role, = list_roles(k)
         assert "replicator first-2" in expect(k, 0, f"create first-2 {sides} --role {role} --dry-run")
@@ -407,7 +439,45 @@ def the_generated_role_allows_everything_that_a_replicator_does():
         check_external_login(k)
 
 
+@long
+def a_node_checks_the_clusters_and_keeps_nothing():
+    with SecuredInstallation() as k, socket.create_server(("127.0.0.1", 0)) as silent:
+        k.create("standby")
+        k.klamm("topic", "create", "orders", "payments", "--partitions", "1")
+        produce(k, "orders", "payments", "one" * 200)
+        options = "--source orders --target standby --start earliest --topic-names identical"
+        assert query(k, "check", "own", *options.split())["findings"] == []
+        assert "matches no topic" in expect(k, 0, f"create own {options} --topics a,b --dry-run")
+        assert not list_roles(k)
+        assert k.klamm("replicator", "create", "own", *options.split()).stdout.startswith("arn:")
+        wait_for_values(k, "standby", "payments", "one" * 200)
+        assert query(k, "check", "own")["findings"] == []
+        assert "The replicator own copies it" in expect(k, 1, f"check again {options}")
+        assert "matches no group" in expect(k, 0, "update own --exclude-groups a,b")
+        expect(k, 0, "delete own")
+        assert "copies again" in expect(k, 1, f"check again {options}")
+
+        broker = f"127.0.0.1:{silent.getsockname()[1]}"
+        external = f"--target standby --source-id AAAAAAAAAAAAAAAAAAAAAQ --source-brokers {broker}"
+        assert "cannot be reached" in expect(k, 0, f"create slow {external} --dry-run")
+        with Background(k, f"create slow {external}{f',{broker}' * 9} --dry-run") as command:
+            check_session_is_only_for_brokers(k)
+            assert "Not examined" in command.finish(0)
+        until(lambda: not list(k.dir.glob("agents/*/processes/*/replicator")), 30, "the checks are removed")
+
+
+def check_session_is_only_for_brokers(k):
+    def read_session():
+        with contextlib.suppress(FileNotFoundError):  # an earlier check is being removed
+            for path in k.dir.glob("agents/*/processes/*/replicator/files/spec.json"):
+                return json.loads(path.read_text())["check"]["target"]["sasl"]
+    with open(k.dir / "credentials", "a") as file:
+        file.write("[node]\naws_access_key_id = {accessKeyId}\naws_secret_access_key = {secretAccessKey}\n"
+                   "aws_session_token = {sessionToken}\n".format(**until(read_session, 30, "the check starts")))
+    assert "HTTP 403" in expect(k, 1, "list --profile node")
+
+
 if __name__ == "__main__":
     run([options_become_requests_that_the_aws_sdk_reads_back, cutover_succeeds_only_on_a_fresh_verdict_of_its_own_check,
          text_from_clusters_is_safe_and_only_shown_problems_are_resolved, the_guide_for_a_second_site_works,
-         the_generated_role_allows_everything_that_a_replicator_does])
+         the_generated_role_allows_everything_that_a_replicator_does, a_node_checks_the_clusters_and_keeps_nothing])

@@ -8,7 +8,7 @@ from sites import TOPIC_RESOURCE, check_results
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
               "allow.everyone.if.no.acl.found": "true"}
 TOPIC_OVERRIDE, DELETE_OVERRIDE, ANY = 1, 1, 1
-RESOURCES = {"Topic": 2, "Cluster": 4}
+RESOURCES = {"Topic": 2, "Group": 3, "Cluster": 4, "TransactionalId": 5}
 PATTERNS = {"Literal": 3, "Prefixed": 4}
 PERMISSIONS = {"Deny": 2, "Allow": 3}
 OPERATIONS = {"All": 2, "Read": 3, "Write": 4, "Create": 5, "Delete": 6, "Alter": 7, "Describe": 8,

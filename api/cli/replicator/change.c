@@ -1,6 +1,7 @@
 /* klamm replicator create, update and delete */
 #include <stdio.h>
 
+#include "api/cli/replicator/check.h"
 #include "api/cli/replicator/commands.h"
 #include "api/cli/replicator/lookup.h"
 #include "api/cli/replicator/request.h"
@@ -45,19 +46,17 @@ static int await_running(struct cli *c, const char *state, int64_t deadline_ms, 
 
 static int send_creation(struct cli *c, json_t *request, json_t **ret)
 {
-    const char *given = args_get(c->args, "role");
     OWNED_MEM char *role = NULL;
     int code;
 
-    if (args_get(c->args, "request"))
+    check_warn_of_creation(c, request);
+    if (args_get(c->args, "request") || args_get(c->args, "role"))
         return cli_call(c, "POST", REPLICATORS_PATH, request, ret);
-    code = given ? role_find_arn(c, given, &role) : role_create(c, request, &role);
+    code = role_create(c, request, &role);
     if (code)
         return code;
     json_object_set_new(request, "serviceExecutionRoleArn", json_string(role));
     code = cli_call(c, "POST", REPLICATORS_PATH, request, ret);
-    if (given)
-        return code;
     /* Without a response, the replicator may exist and need its role. */
     if (code && code != CLI_UNREACHABLE)
         role_delete(c, role);
@@ -126,6 +125,7 @@ int cli_replicator_update(struct cli *c)
         return code;
     if (!request)
         return report_no_change(c, description);
+    check_warn_of_filters(c, description, request);
     target = rest_path(REPLICATORS_PATH "/%s/replication-info", cli_text(description, "replicatorArn"));
     code = cli_call(c, "PUT", target, request, &answer);
     if (!code)

@@ -16,27 +16,33 @@
     { "log-bucket", "NAME", "deliver the replicator's log to this existing bucket of the object store" },    \
     { "log-prefix", "TEXT", "with --log-bucket: key prefix of the log objects (default: none)" }
 
+#define CREATE_OPTIONS                                                                                       \
+    SIDE_OPTIONS("source"),                                                                                  \
+    SIDE_OPTIONS("target"),                                                                                  \
+    { "topics", "REGEX", "copy the topics whose whole name matches; can be repeated (default: .*)" },        \
+    { "exclude-topics", "REGEX", "do not copy these topics; can be repeated" },                              \
+    { "groups", "REGEX", "synchronize the groups whose whole name matches; can be repeated (default: .*)" }, \
+    { "exclude-groups", "REGEX", "do not synchronize these groups; can be repeated" },                       \
+    SWITCH_OPTIONS(" (default: on)"),                                                                        \
+    { "start", "POSITION", "latest (default) copies only new records; earliest also copies existing ones" }, \
+    { "topic-names", "STYLE", "names at the target: prefixed (default) for ALIAS.TOPIC, or identical" },     \
+    { "compression", "CODEC", "codec at the target: source (default), none, gzip, snappy, lz4 or zstd" },    \
+    { "way-back", "SWITCH",                                                                                  \
+      "on or off: protect a target that clients are leaving; --copy-configs and --copy-acls then default "   \
+      "to off (default: on with identical names, if a replicator copies from this external target to the "   \
+      "source)" },                                                                                           \
+    { "offset-sync", "MODE", "legacy (default), or enhanced to translate offsets in both directions" },      \
+    { "role", "ROLE", "name or ARN of the service execution role (default: create one)" },                   \
+    { "description", "TEXT", "description of the replicator" },                                              \
+    LOG_OPTIONS,                                                                                             \
+    { "tag", "KEY=VALUE", "add a tag; can be repeated" },                                                    \
+    { "request", "FILE",                                                                                     \
+      "read the CreateReplicator request from a JSON file instead of using the options above" }
+
+static const struct cli_option check_options[] = { CREATE_OPTIONS, { NULL, NULL, NULL } };
+
 static const struct cli_option create_options[] = {
-    SIDE_OPTIONS("source"),
-    SIDE_OPTIONS("target"),
-    { "topics", "REGEX", "copy the topics whose whole name matches; can be repeated (default: .*)" },
-    { "exclude-topics", "REGEX", "do not copy these topics; can be repeated" },
-    { "groups", "REGEX", "synchronize the groups whose whole name matches; can be repeated (default: .*)" },
-    { "exclude-groups", "REGEX", "do not synchronize these groups; can be repeated" },
-    SWITCH_OPTIONS(" (default: on)"),
-    { "start", "POSITION", "latest (default) copies only new records; earliest also copies existing ones" },
-    { "topic-names", "STYLE", "names at the target: prefixed (default) for ALIAS.TOPIC, or identical" },
-    { "compression", "CODEC", "codec at the target: source (default), none, gzip, snappy, lz4 or zstd" },
-    { "way-back", "SWITCH",
-      "on or off: protect a target that clients are leaving; --copy-configs and --copy-acls then default to "
-      "off (default: on with identical names, if an opposite replicator copies from the external target)" },
-    { "offset-sync", "MODE", "legacy (default), or enhanced to translate offsets in both directions" },
-    { "role", "ROLE", "name or ARN of the service execution role (default: create one)" },
-    { "description", "TEXT", "description of the replicator" },
-    LOG_OPTIONS,
-    { "tag", "KEY=VALUE", "add a tag; can be repeated" },
-    { "request", "FILE",
-      "read the CreateReplicator request from a JSON file instead of using the options above" },
+    CREATE_OPTIONS,
     FOLLOW_OPTIONS,
     FOLLOW_WAIT_OPTION,
     { NULL, NULL, NULL },
@@ -98,11 +104,17 @@ const struct cli_command cli_replicator_commands[] = {
       "Calls CreateReplicator, waits until the replicator is RUNNING, and prints its ARN. Each side is a "
       "cluster of this klamm or an external Kafka cluster. SECRET is the name or ARN of a secret; see "
       "`klamm replicator secret`. Without --role, the command first creates an IAM role that can use only "
-      "the two clusters and the secrets.\n"
+      "the two clusters and the secrets. It prints the findings of a short `klamm replicator check`, but "
+      "continues despite them.\n"
       "For example:\n"
       "  klamm replicator create standby --source orders --target orders-b \\\n"
       "      --start earliest --topic-names identical",
       1, 1, create_options, CLI_CALLS, cli_replicator_create },
+    { "replicator check", "NAME", "list what would go wrong with a replicator",
+      "Examines both clusters from a node, and changes nothing. Specify the options of `klamm replicator "
+      "create`, or only the name of an existing replicator. Without --role, the check of a new replicator "
+      "uses your own permissions. Exits with 1 if it finds an error, or with 4 if it could not finish.",
+      1, 1, check_options, CLI_CALLS, cli_replicator_check },
     { "replicator list", "", "list replicators", NULL, 0, 0, list_options, CLI_CALLS, cli_replicator_list },
     { "replicator describe", "REPLICATOR", "show a replicator's state and settings", NULL, 1, 1, NULL,
       CLI_CALLS, cli_replicator_describe },

@@ -5,6 +5,7 @@
 #include "api/cli/cli.h"
 
 int cli_replicator_create(struct cli *c);
+int cli_replicator_check(struct cli *c);
 int cli_replicator_update(struct cli *c);
 int cli_replicator_delete(struct cli *c);
 int cli_replicator_list(struct cli *c);

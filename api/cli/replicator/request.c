@@ -2,6 +2,7 @@
 
 #include "api/cli/log_delivery.h"
 #include "api/cli/replicator/lookup.h"
+#include "api/cli/replicator/role.h"
 #include "api/cli/replicator/sides.h"
 #include "common/fs.h"
 #include "common/word.h"
@@ -183,6 +184,11 @@ static const char *find_setting_option(const struct args *args)
     return NULL;
 }
 
+bool request_has_settings(const struct cli *c)
+{
+    return args_get(c->args, "request") || find_setting_option(c->args);
+}
+
 static int read_request(const struct cli *c, const char *path, json_t **ret)
 {
     const char *option = find_setting_option(c->args);
@@ -273,6 +279,7 @@ static int add_way_back(struct cli *c, const json_t *clusters, json_t *flow)
 
 int request_build_create(struct cli *c, json_t **ret)
 {
+    OWNED_MEM char *role = NULL;
     json_t *clusters, *flow, *tags;
     int code = check_encoding(c->args);
 
@@ -297,6 +304,10 @@ int request_build_create(struct cli *c, json_t **ret)
         code = sides_add(c, "source", clusters, flow);
     if (!code)
         code = sides_add(c, "target", clusters, flow);
+    if (!code && args_get(c->args, "role"))
+        code = role_find_arn(c, args_get(c->args, "role"), &role);
+    if (role)
+        json_object_set_new(*ret, "serviceExecutionRoleArn", json_string(role));
     return code ? code : add_way_back(c, clusters, flow);
 }
 

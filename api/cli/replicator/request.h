@@ -6,7 +6,9 @@
 
 #include "api/cli/cli.h"
 
-/* Without --request, the body has no serviceExecutionRoleArn yet. */
+/* Whether any option describes a replicator. */
+bool request_has_settings(const struct cli *c);
+/* Without --request or --role, the body has no serviceExecutionRoleArn yet. */
 int request_build_create(struct cli *c, json_t **ret);
 /* Sets `*ret` to NULL if the options ask for the settings that `description` already has. */
 int request_build_update(struct cli *c, const json_t *description, json_t **ret);

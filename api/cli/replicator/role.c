@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
+#include "api/replicator/check.h"
 #include "api/replicator/names.h"
 #include "common/rng.h"
 
-#define ROLE_PATH "/klamm-replicator/"
 #define POLICY_NAME "replicator"
 
 enum { NAME_PART_MAX = 44 }; /* a role's name has at most 64 characters */
@@ -143,7 +143,7 @@ static err_t put_policy(struct cli *c, const char *role, const json_t *policy, s
 /* IAM has no dry runs, so this plan does not come from klammd. */
 static int print_plan(struct cli *c, json_t *policy)
 {
-    cli_fail(CLI_OK, "this dry run covers only the new role; add --role to have klammd check the replicator");
+    cli_fail(CLI_OK, "this plan covers only the new role; add --role to see the replicator's plan");
     return cli_planned(c, json_pack("{s:b, s:s, s:[], s:O}", "dryRun", true, "operation", "CreateRole",
                                     "steps", "policy", policy));
 }
@@ -159,8 +159,8 @@ int role_create(struct cli *c, const json_t *request, char **ret)
     if (c->dry)
         return print_plan(c, policy);
     e = call_iam(c, "CreateRole",
-                 json_pack("{s:s, s:s, s:s}", "RoleName", name, "Path", ROLE_PATH, "AssumeRolePolicyDocument",
-                           trust_policy),
+                 json_pack("{s:s, s:s, s:s}", "RoleName", name, "Path", REPLICATOR_ROLE_PATH,
+                           "AssumeRolePolicyDocument", trust_policy),
                  &role, &refusal);
     if (!e && json_array_size(json_object_get(policy, "Statement")))
         e = put_policy(c, name, policy, &refusal);
@@ -175,7 +175,7 @@ int role_create(struct cli *c, const json_t *request, char **ret)
 
 bool role_is_generated(const char *arn)
 {
-    return strstr(arn, ":role" ROLE_PATH);
+    return strstr(arn, ":role" REPLICATOR_ROLE_PATH);
 }
 
 void role_delete(struct cli *c, const char *arn)

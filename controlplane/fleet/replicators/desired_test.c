@@ -95,7 +95,7 @@ static bool build_spec(struct world *w)
     static const struct role_functions functions = { assume_role, read_secret, start_session };
     static const uint8_t key[SEAL_KEY_BYTES] = { 1 };
     const struct role_use use = {
-        &functions, w->store, &w->config, "arn:role", w->replicator->owner.arn, w->now_ms
+        &functions, w->store, &w->config, "arn:role", w->replicator->owner.arn, w->now_ms, NULL
     };
     json_t *fleet = w->replicator->owner.fleet, *result;
     bool is_same;

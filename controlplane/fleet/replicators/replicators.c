@@ -14,7 +14,7 @@
 static struct role_use use_role(const struct task_environment *e, const char *role_arn, const char *arn)
 {
     INVARIANT(e->role_functions);
-    return (struct role_use){ e->role_functions, e->store, e->config, role_arn, arn, clock_wall_ms() };
+    return (struct role_use){ e->role_functions, e->store, e->config, role_arn, arn, clock_wall_ms(), NULL };
 }
 
 void replicators_build_spec(const struct task_environment *e, const struct task_owner *o, struct desired *ret)
@@ -25,6 +25,17 @@ void replicators_build_spec(const struct task_environment *e, const struct task_
     desired_build(ret, &use, e->seal_key, ca_bundle(e->ca), store_replicator_of(o));
     cause = ret->trouble.why;
     (void)why(&ret->trouble.why, ERR_AGAIN, "Replication is stopped. %s", cause.text);
+}
+
+void replicators_build_check(struct fleet *f, const struct replicator *r, const struct call *call,
+                             struct desired *ret)
+{
+    const struct task_environment *e = tasks_get_environment(f);
+    struct role_use use = use_role(e, r->role_arn, r->owner.arn);
+
+    use.call = call;
+    desired_build(ret, &use, e->seal_key, ca_bundle(e->ca), r);
+    json_object_update_new(ret->spec, json_pack("{s:i, s:i}", "generation", 1, "revision", 1));
 }
 
 int64_t replicators_hash_inputs(const struct task_environment *e, const struct task_owner *o)

@@ -3,6 +3,7 @@
 #define KLAMM_CONTROLPLANE_FLEET_REPLICATORS_REPLICATORS_H
 
 #include "controlplane/fleet/tasks/tasks.h"
+#include "controlplane/store/replicator.h"
 
 void replicators_build_spec(const struct task_environment *e, const struct task_owner *o,
                             struct desired *ret);
@@ -18,5 +19,9 @@ void replicators_note_cutover(const struct task *t, const json_t *status, int64_
  * Changes nothing. `reterr` is a sentence that never quotes a secret. */
 err_t replicators_check_cluster(struct fleet *f, const char *arn, const char *role_arn, const json_t *cluster,
                                 struct why *reterr);
+/* Fills the zeroed `ret` with the spec that a check examines. `r` need not be stored. `call` is as in struct
+ * role_use. */
+void replicators_build_check(struct fleet *f, const struct replicator *r, const struct call *call,
+                             struct desired *ret);
 
 #endif

@@ -9,12 +9,15 @@
 #include "controlplane/config/config.h"
 #include "controlplane/store/store.h"
 
+struct call;
+
 struct role_use {
     const struct role_functions *functions;
     struct store *store; /* no transaction may be open */
     const struct config *config;
     const char *role_arn, *owner_arn;
     int64_t now_ms;
+    const struct call *call; /* if set, klammd acts as its caller instead of the role */
 };
 
 struct role_functions {

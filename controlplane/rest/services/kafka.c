@@ -191,6 +191,9 @@ static const struct permission permissions[] = {
     ROW("KlammVerifyCluster", ON(CLUSTER, PATH(0))),
     ROW("KlammDescribeVerification", ON(CLUSTER, PATH(0))),
     ROW("KlammDescribeFirewall", ON(CLUSTER, PATH(0))),
+    /* The handlers of these two also apply the rows of CreateReplicator. */
+    ROW("KlammCheckNewReplicator", ON(NEW_REPLICATOR, MEMBER("replicatorName"))),
+    ROW("KlammCheckReplicator", ON(REPLICATOR, PATH(0))),
     ROW("KlammDescribeReplicatorStatus", ON(REPLICATOR, PATH(0))),
     ROW("KlammListReplicatorEvents", ON(REPLICATOR, PATH(0))),
     ROW("KlammReadReplicatorLogs", ON(REPLICATOR, PATH(0))),

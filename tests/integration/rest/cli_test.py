@@ -295,6 +295,7 @@ COMMANDS = {  # of every operation that klammd has: how one asks for it
     "DescribeReplicator": "replicator describe", "UpdateReplicationInfo": "replicator update",
     "DeleteReplicator": "replicator delete", "KlammDescribeReplicatorStatus": "replicator status",
     "KlammListReplicatorEvents": "replicator events", "KlammResolveReplicatorProblems": "replicator resolve",
+    "KlammCheckNewReplicator": "replicator check", "KlammCheckReplicator": "replicator check",
     "KlammReadReplicatorLogs": "replicator logs",
     "KlammStartReplicatorCutover": "replicator cutover", "KlammEndReplicatorCutover": "replicator cutover",
     "KlammUnblockReplicatorTopics": "replicator unblock", "KlammFinishReplicatorTopics": "replicator finish",

@@ -107,6 +107,31 @@ def make_dry_client():
     return dry
 
 
+def test_the_settings_of_a_way_back_survive_an_update():
+    def create(name, naming, is_on):
+        def extend(params, **_):
+            body = json.loads(params["body"])
+            body["replicationInfoList"][0].update(wayBack=is_on, keepSourceCompression=is_on)
+            params["body"] = json.dumps(body).encode()
+        extended = rest_test.create_client()
+        extended.meta.events.register("before-call.kafka", extend)
+        request = make_request(name, topics={"TopicNameConfiguration": {"Type": naming}})
+        return extended.create_replicator(**request)["ReplicatorArn"]
+
+    refused(create, BAD, "wayBack requires", name="back", naming="PREFIXED_WITH_SOURCE_CLUSTER_ALIAS", is_on=True)
+    for is_on in (True, False):
+        arn = create("back", "IDENTICAL", is_on)
+        read = functools.partial(send, "GET", f"/replication/v1/replicators/{urllib.parse.quote(arn, safe='')}")
+        found = until(lambda read=read: (d := read()[1])["replicatorState"] == "RUNNING" and d, 20, "RUNNING")
+        topics = found["replicationInfoList"][0]["topicReplication"]
+        assert topics["copyTopicConfigurations"] == topics["copyAccessControlListsForTopics"] != is_on
+        msk().update_replication_info(ReplicatorArn=arn, CurrentVersion=found["currentVersion"],
+                                      TopicReplication=make_topic_update("a"))
+        flow = read()[1]["replicationInfoList"][0]
+        assert flow.get("wayBack") is flow.get("keepSourceCompression") is (is_on or None), flow
+        delete(arn)
+
+
 def test_a_description_has_the_request_with_defaults_and_aliases():
     vpc = {"SubnetIds": ["subnet-b", "subnet-a"], "SecurityGroupIds": ["sg-1"]}
     source, target = (make_managed(create_cluster(name), VpcConfig=vpc) for name in ("east", "west"))
