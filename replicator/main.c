@@ -14,6 +14,7 @@
 #include "common/log.h"
 #include "common/utf8.h"
 #include "common/version.h"
+#include "replicator/check/check.h"
 #include "replicator/copy/copier.h"
 #include "replicator/groups/group_sync.h"
 #include "replicator/links.h"
@@ -302,6 +303,7 @@ int main(int argc, char **argv)
     (void)mallopt(M_MMAP_THRESHOLD, HEAP_BLOCK_BYTES_MAX);
     (void)mallopt(M_TRIM_THRESHOLD, HEAP_KEPT_BYTES);
     json_object_seed(0);
+    check_run_if_requested(r.config_path, r.data_dir);
     if (start(&r, &reason)) {
         (void)fprintf(stderr, "klamm-replicator: %s\n", reason.text);
         return 1;
