@@ -15,6 +15,7 @@ from confluent_kafka import admin as kafka_admin
 from guides import Guide
 from harness import PATIENCE, SEED, long, run, until
 from managed import Managed
+from site_groups import commit
 from site_records import Record, Writer, make_records, write
 from sites import Site
 from tls_test import Certificates
@@ -267,6 +268,8 @@ def running_groups_move_in_and_back_without_missing_or_repeating_a_record():
         assert early.returncode == 4 and not json.loads(early.stdout)["ready"], early
 
         clients.stop_for_cutover()
+        commit(old, "billing", TOPIC, 0)
+        guide.follow("Move one application at a time")
         clients.start(re.search(r"^plaintext +(\S+)$", guide.follow("Switch the clients"), re.M)[1])
         clients.wait_for_progress()
 
@@ -277,6 +280,10 @@ def running_groups_move_in_and_back_without_missing_or_repeating_a_record():
         clients.drain(old.bootstrap())
         clients.check_records()
         guide.follow("Finish")
+        again = new.klamm("replicator", "create", "again", "--way-back", "on", "--source", "orders", "--target-brokers",
+                          old.bootstrap(), "--target-id", old.id, "--start", "earliest", "--topic-names", "identical",
+                          ok=False)
+        assert again.returncode == 1 and "a second time" in again.stderr, again
         aborted = sum(producer.aborted for producer in clients.producers)
         return f"{len(clients.list_committed())} committed and {aborted} aborted records, 4 groups"
 

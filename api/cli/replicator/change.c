@@ -47,9 +47,10 @@ static int await_running(struct cli *c, const char *state, int64_t deadline_ms, 
 static int send_creation(struct cli *c, json_t *request, json_t **ret)
 {
     OWNED_MEM char *role = NULL;
-    int code;
+    int code = check_before_creation(c, request);
 
-    check_warn_of_creation(c, request);
+    if (code)
+        return code;
     if (args_get(c->args, "request") || args_get(c->args, "role"))
         return cli_call(c, "POST", REPLICATORS_PATH, request, ret);
     code = role_create(c, request, &role);

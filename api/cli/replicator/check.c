@@ -27,8 +27,8 @@ static void print_findings(FILE *to, json_t *findings, const char *only)
                     cli_text(f, "problem"), cli_text(f, "remedy"));
 }
 
-/* Returns the number of errors. */
-static unsigned print_warnings(struct cli *c, const char *target, const json_t *request, const char *only)
+/* Returns a new reference to the findings, or NULL. */
+static json_t *print_warnings(struct cli *c, const char *target, const json_t *request, const char *only)
 {
     json_auto_t *answer = NULL;
     struct rest_refusal refusal;
@@ -37,16 +37,26 @@ static unsigned print_warnings(struct cli *c, const char *target, const json_t *
         print_findings(stderr, json_object_get(answer, "findings"), only);
     else if (c->dry || (refusal.status != 400 && refusal.status != 409)) /* else the change is refused too */
         cli_fail(CLI_OK, "warning: the clusters were not checked: %s", refusal.why.text);
-    return findings_count(json_object_get(answer, "findings"), FINDING_ERROR);
+    return json_incref(json_object_get(answer, "findings"));
 }
 
-void check_warn_of_creation(struct cli *c, const json_t *request)
+int check_before_creation(struct cli *c, const json_t *request)
 {
-    if (print_warnings(c, CHECK_PATH SHORT_TIMEOUT, request, NULL) && !c->dry)
+    json_auto_t *findings = print_warnings(c, CHECK_PATH SHORT_TIMEOUT, request, NULL);
+    const json_t *f;
+    size_t i;
+
+    json_array_foreach (findings, i, f)
+        if (json_get_bool(lookup_flow(request), "wayBack") && json_has_text(f, "check", "duplicate") &&
+            json_has_text(f, "severity", "error"))
+            return cli_fail(CLI_REFUSED, "this way back would write records to the old cluster a second "
+                                         "time; nothing was created");
+    if (findings_count(findings, FINDING_ERROR) && !c->dry)
         cli_fail(
             CLI_OK,
             "warning: creating the replicator despite these errors; `klamm replicator delete %s` stops it",
             c->args->positional[0]);
+    return CLI_OK;
 }
 
 void check_warn_of_filters(struct cli *c, const json_t *description, const json_t *request)
@@ -55,7 +65,7 @@ void check_warn_of_filters(struct cli *c, const json_t *description, const json_
 
     if (args_get(c->args, "topics") || args_get(c->args, "exclude-topics") || args_get(c->args, "groups") ||
         args_get(c->args, "exclude-groups"))
-        (void)print_warnings(c, target, request, "filter");
+        json_decref(print_warnings(c, target, request, "filter"));
 }
 
 static int request_check(struct cli *c, json_t **ret)
