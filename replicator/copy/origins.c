@@ -50,10 +50,11 @@ json_t *origins_list_questions(const struct copier *c)
 
         if (key)
             json_object_set_new(questions, key,
-                                json_pack("{s:s, s:i, s:i, s:I, s:b}", "topic", p->topic->names[SOURCE],
+                                json_pack("{s:s, s:i, s:i, s:I, s:b, s:I}", "topic", p->topic->names[SOURCE],
                                           "partition", p->index, "lineage", p->working.lineage, "offset",
                                           (json_int_t)p->question.offset, "isTransactional",
-                                          p->question.producer >= 0));
+                                          p->question.producer >= 0, "ageMs",
+                                          (json_int_t)(c->now_ms - p->question.asked_ms)));
     }
     return questions;
 }

@@ -3,6 +3,8 @@
 #include "common/json.h"
 #include "replicator/groups/spans.h"
 
+enum { METADATA_DELAY_MS = 3000 };
+
 void answers_done(struct answers *a)
 {
     json_decref(a->origins);
@@ -19,6 +21,7 @@ static err_t judge_origin(const struct round *r, const json_t *question, struct 
         topology_find(resolver->topology, topic, (int32_t)json_get_int(question, "partition"));
     struct mapping opposites[OPPOSITES_MAX], own;
     size_t n = 0;
+    err_t e;
 
     if (!p || !topology_describe(resolver->topology, REPLICATOR_TARGET, topic) ||
         !ledger_get_mapping(resolver->own, topic, p->index, &own) ||
@@ -33,9 +36,13 @@ static err_t judge_origin(const struct round *r, const json_t *question, struct 
         return ERR_OK;
     }
     /* A way back restores a topic only after an operator has resolved its recreation. */
-    return span_judge_origin(opposites, n, &p->topic->ids[REPLICATOR_TARGET],
-                             !r->settings->spec.is_way_back || own.position->lineage,
-                             json_get_int(question, "offset"), ret);
+    e = span_judge_origin(opposites, n, &p->topic->ids[REPLICATOR_TARGET],
+                          !r->settings->spec.is_way_back || own.position->lineage,
+                          json_get_int(question, "offset"), ret);
+    /* The writer could be a new replicator whose state topic our broker does not list yet. */
+    if (!e && !ret->is_loop && !ret->is_certain && json_get_int(question, "ageMs") < METADATA_DELAY_MS)
+        return ERR_AGAIN;
+    return e;
 }
 
 void answers_judge_origins(struct answers *a, const struct round *r, json_t *questions, bool has_runs)

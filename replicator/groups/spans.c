@@ -94,6 +94,6 @@ err_t span_judge_origin(const struct mapping *opposites, size_t n, const struct 
     }
     /* Before all runs, it can be the work of a replicator whose state topic is gone or hidden. */
     *ret = offset < first_known ? (struct origin_verdict){ true, false, first_known }
-                                : (struct origin_verdict){ false, true, INT64_MAX };
+                                : (struct origin_verdict){ false, false, INT64_MAX };
     return ERR_OK;
 }
