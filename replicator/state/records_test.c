@@ -45,7 +45,7 @@ static void version_1_has_a_fixed_encoding(void **state)
     static const uint8_t value_bytes[] = {
         [0] = 1, [16] = 2, [32] = 2, 20, 14, 6, 18, 20, 34, 40, 3, 2, 1, 5
     };
-    struct position position = { { { 1 } }, { { 2 } }, 1, 10, 7, 3, 9, chunk_begin(10, 20) };
+    struct position position = { { { 1 } }, { { 2 } }, 1, 10, 7, 3, 9, .open = chunk_begin(10, 20) };
     struct state_key key = { STATE_CHUNK, STR_LIT("ab"), 3, 1, 300 };
     OWNED_BUF out = { 0 };
 
@@ -67,4 +67,27 @@ static void version_1_has_a_fixed_encoding(void **state)
     assert_int_equal(state_key_decode(slice_make("\2o", 2), &key), ERR_UNSUPPORTED);
 }
 
-TEST_MAIN(TEST(chunks_return_every_run_that_they_accepted), TEST(version_1_has_a_fixed_encoding))
+static void the_history_is_an_optional_header(void **state)
+{
+    static const char fixed[] = "\2h\62\7\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\2\4\6\10\12\14\16\20\22";
+    struct position position = { .open = chunk_begin(10, 20),
+                                 .history = { { { 7 } }, 1, 2, { 3, 4 }, { 5, 6 }, 7, 8, 9 } }, read;
+    struct kf_record record = { .timestamp = 1000 };
+    OWNED_BUF value = { 0 };
+    OWNED_BUF header = { 0 };
+
+    (void)state;
+    position_encode(&position, &value);
+    position_encode_header(&position, &header);
+    assert_true(slice_eq(buf_slice(&header), slice_make(fixed, sizeof(fixed) - 1)));
+    record.value = buf_slice(&value);
+    assert_ok(position_decode_record(&record, &read));
+    assert_true(read.history.left_out.to == 10 && read.history.intruded.to == 20);
+    assert_int_equal(read.history.caught_up_ms, 1000);
+    record.headers = cursor_over(buf_slice(&header));
+    assert_ok(position_decode_record(&record, &read));
+    assert_memory_equal(&read.history, &position.history, sizeof(read.history));
+}
+
+TEST_MAIN(TEST(the_history_is_an_optional_header),
+          TEST(chunks_return_every_run_that_they_accepted), TEST(version_1_has_a_fixed_encoding))
