@@ -190,6 +190,7 @@ static void fire_tick(struct loop_timer *timer)
         reload_settings(r);
     copier_set_limits(r->copier, json_object_get(topics, "limits"));
     copier_set_origins(r->copier, json_object_get(groups, "origins"));
+    copier_set_switched(r->copier, json_object_get(groups, "switchedTopics"));
     json_decref(topics);
     json_decref(groups);
     loop_timer_in(r->loop, timer, TICK_MS);

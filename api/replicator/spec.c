@@ -280,6 +280,7 @@ err_t replicator_spec_decode(const json_t *document, struct replicator_spec *ret
     ret->expects_state = json_is_true(json_object_get(document, "expectsState"));
     ret->keeps_codec = json_is_true(json_object_get(document, "keepSourceCompression"));
     ret->is_way_back = json_is_true(json_object_get(document, "wayBack"));
+    ret->withholds_records = ret->is_way_back && !json_is_true(json_object_get(document, "copyEarlyRecords"));
     decode_cutover(&root, ret);
     return outcome.error;
 }

@@ -2,7 +2,7 @@
  *
  *   {id, name, generation, revision, source: side, target: side, targetCompressionType,
  *    topicReplication, consumerGroupReplication, keepSourceCompression, wayBack, resolutions: [token],
- *    cutover: {id, quietMs, topics, groups, full, accept}, expectsState}
+ *    cutover: {id, quietMs, topics, groups, full, accept}, expectsState, copyEarlyRecords}
  *
  *   side  {alias, clusterId, bootstrap: "host:port,...",
  *          tls:  {caPem, certificatePem, privateKeyPem, privateKeyPassword},
@@ -26,7 +26,8 @@
  *
  * `keepSourceCompression` replaces `targetCompressionType` with the codec of the source's batches. With
  * `wayBack`, the target is the cluster that clients are leaving: topics and partitions are created there only
- * after a resolution, and a group's offsets are committed only once it has passed a cutover check.
+ * after a resolution, and a group's offsets are committed only once it has passed a cutover check. So are a
+ * topic's records, except with `copyEarlyRecords`.
  *
  * A new `cutover.id` starts a new cutover check. `topics` and `groups` are lists of expressions that select
  * the producers and the consumers that switch. Without both, all of them do. Without `groups`, the groups
@@ -71,7 +72,7 @@ struct replicator_spec {
     const json_t *groups_included, *groups_excluded;
     bool copies_acls, copies_configs, detects_topics, starts_at_earliest, has_identical_names;
     bool syncs_groups, detects_groups, has_enhanced_sync, expects_state;
-    bool keeps_codec, is_way_back;
+    bool keeps_codec, is_way_back, withholds_records;
     const json_t *resolutions; /* may be NULL */
     int64_t cutover_id;        /* 0: none */
     int64_t cutover_quiet_ms;

@@ -6,7 +6,7 @@
  *    topics: [{name, targetName, partitions, messageLag, latencyMs, records, bytes}],
  *    groups: {count, syncFailures, syncedAtMs},
  *    cutover: {id, phase, message, findings: [text], warnings: [text], partitions, groups, recordsCompared,
- *              full, topics: [name], progress: {offsets, offsetsTotal}}}
+ *              full, stuck, topics: [name], progress: {offsets, offsetsTotal}}}
  *
  *   side     {reachable, clusterId, authErrors, throttleMs}
  *   problem  {code, message, sinceMs, topic, partition, group, token}; the last four are optional
@@ -25,7 +25,8 @@
  * `cutover` is present while the spec asks for one. Its phases are WAITING_FOR_PRODUCERS, WAITING_FOR_LAG,
  * WAITING_FOR_CONSUMERS, SYNCING_OFFSETS, VERIFYING, and then READY, or FAILED with `findings`. It returns
  * to an earlier phase if the source changes again. `topics` are those whose producers switch. Release 0.3.0
- * reports neither `full` nor `warnings`, and ignores a selection. */
+ * reports neither `full` nor `warnings`, and ignores a selection. `stuck` means that the lag cannot fall
+ * without an operator. */
 #ifndef KLAMM_API_REPLICATOR_STATUS_H
 #define KLAMM_API_REPLICATOR_STATUS_H
 

@@ -20,7 +20,7 @@ const LOSSES = new Map([
   ["ReplicationError.RecordRejected", `${SKIPS_RECORD} To keep it, fix the cause at the target instead.`],
   ["ReplicationError.SourceBatchUnreadable", "The replicator skips this batch. Its records will never reach the target."],
   ["ReplicationError.TombstonesMissed", "Keys that were deleted at the source can stay at the target."],
-  [WITHHELD, "The replicator applies this change once at the target, where it can delete records, move keys or lock out clients."],
+  [WITHHELD, "The replicator applies this change once at the target, where it can add or delete records, move keys or lock out clients."],
 ]);
 
 /** @param {any} p */

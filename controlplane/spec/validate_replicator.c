@@ -57,6 +57,7 @@ static const struct member flow_members[] = {
     OBJECT("consumerGroupReplication", true, groups),
     BOOLEAN("keepSourceCompression", false),
     BOOLEAN("wayBack", false),
+    BOOLEAN("copyEarlyRecords", false),
     END,
 };
 static const struct member log_delivery[] = { OBJECT("replicatorLogDelivery", false, members_logs), END };
@@ -314,6 +315,8 @@ static json_t *take_flow(const json_t *in, const json_t *clusters, size_t ret_in
             json_object_del(flow, m->name);
     check_filters(flow, all);
     check_naming(flow, all);
+    if (json_object_get(flow, "copyEarlyRecords") && !json_object_get(flow, "wayBack"))
+        ADD_REFUSAL(all, "copyEarlyRecords", "copyEarlyRecords requires wayBack.");
     return flow;
 }
 

@@ -37,6 +37,8 @@ struct seen_topic {
     const char *earlier_state; /* the state topic of another replicator that has a position in this topic */
     bool was_copied;           /* by that replicator, with records that the target still has */
     bool has_opposite;         /* a replicator has copied it in the other direction */
+    bool was_copied_back;      /* with at least one record */
+    bool has_old_format, has_keyless_record; /* among the oldest records */
     int64_t bytes, largest_partition_bytes; /* of one replica at the source; 0: unknown */
     int64_t sample_bytes, rebuilt_bytes;    /* 0: there is no sample */
     size_t oversize;                        /* of a sampled record that the target would reject, or 0 */

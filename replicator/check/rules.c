@@ -185,7 +185,7 @@ void rules_judge_duplicates(const struct facts *f, json_t *out)
                         "copies again.\n"
                         "%s",
                         t->earlier_state,
-                        f->spec->is_way_back || t->has_opposite
+                        f->spec->is_way_back || t->was_copied_back
                             ? "Do not delete the target topic. --start latest avoids duplicates, but skips "
                               "the records that were written since the other replicator stopped."
                             : "If the target topic has only copies, delete it before you start again.");

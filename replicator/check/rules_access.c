@@ -200,8 +200,9 @@ static void judge_uncopied(const struct facts *f, const acl_resource *r, json_t 
                        acl_part_name(ACL_PART_RESOURCE, r->resource_type), STR_ARG(r->resource_name),
                        r->pattern_type == TOPIC_ACL_LITERAL ? "" : "*");
         finding_add(out, FINDING_WARNING, "acl", subject,
-                    "This ACL is not copied.\n"
-                    "Give clients the same access at the target before they switch.");
+                    "%s\nGive clients the same access at the target before they switch.",
+                    is_copied && acl->operation == TOPIC_ACL_ALL ? "This ACL is copied only as READ."
+                                                                 : "This ACL is not copied.");
     }
 }
 

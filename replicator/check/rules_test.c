@@ -79,6 +79,19 @@ static void share_groups_and_stateless_streams_applications_are_named(void **sta
     expect_findings(rules_judge_selection, &f, "warning share-group;warning streams;");
 }
 
-TEST_MAIN(TEST(the_release_follows_from_the_api_versions), TEST(three_replicas_of_the_larger_copy_must_fit),
+static void records_that_cannot_be_copied_are_errors(void **state)
+{
+    struct topic_setting compact = { "cleanup.policy", "compact", true };
+    struct seen_topic t = { "t", { { "t", .config = { &compact, 1 } }, { .name = "t" } },
+                            .has_old_format = true, .has_keyless_record = true };
+    struct facts f = { .spec = &(struct replicator_spec){ .copies_configs = true }, .topics = &t,
+                       .topics_n = 1 };
+
+    (void)state;
+    expect_findings(rules_judge_topics, &f, "error format;error keyless;");
+}
+
+TEST_MAIN(TEST(records_that_cannot_be_copied_are_errors),
+          TEST(the_release_follows_from_the_api_versions), TEST(three_replicas_of_the_larger_copy_must_fit),
           TEST(clusters_that_do_not_respond_leave_the_access_unknown),
           TEST(share_groups_and_stateless_streams_applications_are_named))

@@ -3,6 +3,7 @@
 #include "api/doctor/finding.h"
 #include "common/json.h"
 #include "common/limits.h"
+#include "common/text.h"
 #include "replicator/check/rules.h"
 
 #define NOTABLE_GROWTH 1.2
@@ -103,8 +104,11 @@ static void judge_existing(const struct facts *f, const struct seen_topic *t, js
             out, target->offsets ? FINDING_ERROR : FINDING_WARNING, "target-partitions", t->subject,
             "It has %d partitions at the source but %d at the target. Adding partitions moves keys, "
             "and cannot be undone.\n"
-            "If the target's clients allow it, add the partitions there; otherwise exclude the topic.",
-            source->partitions, target->partitions);
+            "%s",
+            source->partitions, target->partitions,
+            f->spec->is_way_back
+                ? "Leave the old cluster's topic as it is. If no client has switched, copy the topic again."
+                : "If the target's clients allow it, add the partitions there; otherwise exclude the topic.");
     judge_differences(f, t, out);
 }
 
@@ -152,6 +156,26 @@ static void judge_uncopied(const struct facts *f, const struct seen_topic *t, js
     }
 }
 
+static bool writes_old_format(const struct seen_topic *t, enum replicator_side side)
+{
+    struct str version = str_of(get_setting(t, side, "message.format.version"));
+
+    return str_has_prefix(version, "0.") && !str_has_prefix(version, "0.11");
+}
+
+static void judge_records(const struct facts *f, const struct seen_topic *t, json_t *out)
+{
+    if (t->has_old_format || writes_old_format(t, REPLICATOR_SOURCE) ||
+        writes_old_format(t, REPLICATOR_TARGET))
+        finding_add(out, FINDING_ERROR, "format", t->subject,
+                    "It uses a message format from before Apache Kafka 0.11, which cannot be copied.\n"
+                    "Raise message.format.version, and let the older records expire or write them again.");
+    if (t->has_keyless_record && config_list_has(predict_setting(f, t, "cleanup.policy"), "compact"))
+        finding_add(out, FINDING_ERROR, "keyless", t->subject,
+                    "It has records without a key, which a compacted target topic rejects.\n"
+                    "Wait until the source's compaction has removed them.");
+}
+
 void rules_judge_topics(const struct facts *f, json_t *out)
 {
     facts_each_topic (t, f) {
@@ -164,6 +188,7 @@ void rules_judge_topics(const struct facts *f, json_t *out)
             judge_existing(f, t, out);
         else
             judge_missing(f, t, out);
+        judge_records(f, t, out);
         if (!f->spec->is_way_back && !t->has_opposite)
             judge_uncopied(f, t, out);
     }
@@ -224,7 +249,12 @@ void rules_judge_sizes(const struct facts *f, json_t *out)
 
         if (!t->sides[REPLICATOR_SOURCE].offsets)
             continue;
-        if (t->oversize)
+        if (config_is_blocked(&t->sides[REPLICATOR_SOURCE].config) ||
+            config_is_blocked(&t->sides[REPLICATOR_TARGET].config))
+            finding_add(out, FINDING_UNKNOWN, "size", t->subject,
+                        "A write block hides its size limit and its codec.\n"
+                        "Check again after `klamm replicator unblock`.");
+        else if (t->oversize)
             finding_add(out, FINDING_ERROR, "record-size", t->subject,
                         "The copy of a sampled record has %zu bytes, which exceeds max.message.bytes and "
                         "stops its partition.\n"
@@ -232,7 +262,7 @@ void rules_judge_sizes(const struct facts *f, json_t *out)
                         t->oversize);
         else if (!t->rebuilt_bytes)
             finding_add(out, FINDING_UNKNOWN, "size", t->subject,
-                        "No records could be sampled.\nAllow Read at the source, or check fewer topics.");
+                        "No records could be sampled.\nIf the source allows Read, check fewer topics.");
         else
             judge_growth(f, t, growth, out);
         if (expects_records(f, t))

@@ -172,7 +172,8 @@ static bool has_copies(const struct replicated_topic *topic, const struct seen_t
     int64_t start = topic->partitions[m->partition].sides[REPLICATOR_TARGET].offsets[OFFSET_START];
 
     return t->sides[REPLICATOR_TARGET].partitions && m->position->open.target_end > (start > 0 ? start : 0) &&
-           topic_ids_match(&m->position->target_topic_id, &topic->ids[REPLICATOR_TARGET]);
+           topic_ids_match(&m->position->target_topic_id, &topic->ids[REPLICATOR_TARGET]) &&
+           topic_ids_match(&m->position->source_topic_id, &topic->ids[REPLICATOR_SOURCE]);
 }
 
 static void note_positions(struct survey *s, enum replicator_side side, struct ledger *l)
@@ -181,12 +182,13 @@ static void note_positions(struct survey *s, enum replicator_side side, struct l
     struct mapping m;
 
     facts_each_topic (t, &s->facts)
-        for (int32_t i = 0; i < t->sides[REPLICATOR_SOURCE].partitions && !t->was_copied; i++) {
+        for (int32_t i = 0; i < t->sides[REPLICATOR_SOURCE].partitions; i++) {
             if (!ledger_get_mapping(l, str_of(t->sides[REPLICATOR_SOURCE].name), i, &m))
                 continue;
             if (side == REPLICATOR_SOURCE) {
                 t->has_opposite = true;
-            } else {
+                t->was_copied_back |= m.position->open.target_end > 0;
+            } else if (!t->was_copied) {
                 t->earlier_state = name;
                 t->was_copied = has_copies(&s->topology->topics[t - s->facts.topics], t, &m);
             }
@@ -451,7 +453,27 @@ static void rebuild_sample(const struct facts *f, struct seen_topic *t,
     committed_done(&walk);
 }
 
-/* Reads near the end of the longest partition, because older records can be in an object store. */
+/* Notes records that the source accepted under earlier settings, and that cannot be copied. */
+static void inspect_oldest(struct seen_topic *t, const struct kf_fetch_response_partition_data *data)
+{
+    OWNED_BUF scratch = { 0 };
+    struct committed_walk walk;
+    struct kf_records records;
+    struct kf_record record;
+    struct kf_batch batch;
+    bool has_data;
+    err_t e;
+
+    committed_begin(&walk, data);
+    while (!(e = committed_next(&walk, &batch, &has_data)))
+        if (has_data && !kf_records_open(&batch, &scratch, REBUILD_OUTPUT_BYTES_MAX, &records))
+            while (!kf_records_next(&records, &record))
+                t->has_keyless_record |= !record.key.p;
+    t->has_old_format = e == ERR_UNSUPPORTED;
+    committed_done(&walk);
+}
+
+/* Reads both ends of the longest partition, unless its older records can be in an object store. */
 static void sample_topic(struct survey *s, const struct replicated_topic *topic, struct seen_topic *t)
 {
     const struct replicated_partition *p = topic->partitions;
@@ -470,6 +492,12 @@ static void sample_topic(struct survey *s, const struct replicated_topic *topic,
     offset = p->sides[REPLICATOR_SOURCE].offsets[OFFSET_END] - (n < SAMPLE_OFFSETS ? n : SAMPLE_OFFSETS);
     if (!partition_fetch(&address, offset, SAMPLE_BYTES, 0, &a, &data, NULL))
         rebuild_sample(&s->facts, t, data);
+    if (s->facts.spec->starts_at_earliest &&
+        !str_is(str_of(topic_config_find(&t->sides[REPLICATOR_SOURCE].config, "remote.storage.enable")),
+                "true") &&
+        !partition_fetch(&address, p->sides[REPLICATOR_SOURCE].offsets[OFFSET_START], SAMPLE_BYTES / 4, 0, &a,
+                         &data, NULL))
+        inspect_oldest(t, data);
 }
 
 void survey_sample_batches(struct survey *s)

@@ -82,6 +82,8 @@ static void build_partition(struct copier *c, struct partition *p)
         r.origin = slice_make(origin, strlen(origin));
         r.loop = slice_make(loop, strlen(loop));
     }
+    r.withholds = c->spec->withholds_records && !p->is_approved &&
+                  p->working.open.source_end == p->working.first_offset;
     r.records_max = partition_is_suspect(p) ? p->suspect_records : 0;
     e = consume_inputs(c, p, &r, &batch);
     end_rebuild(c, p, &r);
@@ -99,6 +101,10 @@ static void build_partition(struct copier *c, struct partition *p)
         p->working.leader_epoch = p->built_epoch;
         if (p->built_offset > p->hold.offset)
             partition_release(p);
+    }
+    if (e == ERR_FORBIDDEN) {
+        p->withheld_since_ms = c->now_ms;
+        partition_drop_inputs(c, p);
     }
     if (e == ERR_BUSY)
         origins_ask(c, p, &batch);

@@ -109,6 +109,12 @@ void copier_set_limits(struct copier *c, json_t *limits)
         topic_read_limits(c, c->topics[i]);
 }
 
+void copier_set_switched(struct copier *c, const json_t *topics)
+{
+    for (size_t i = 0; c->spec->withholds_records && i < c->topics_n; i++)
+        c->topics[i]->has_switched = json_object_get(topics, c->topics[i]->names[SOURCE]) != NULL;
+}
+
 int64_t copier_step(struct copier *c, int64_t now_ms, int64_t wall_ms)
 {
     struct cluster *source = &c->clusters[SOURCE];

@@ -33,6 +33,8 @@ void copier_set_limits(struct copier *c, json_t *limits);
 
 /* Takes `origins` of BOARD_GROUPS, which may be NULL. */
 void copier_set_origins(struct copier *c, const json_t *answers);
+/* The same for `switchedTopics`. */
+void copier_set_switched(struct copier *c, const json_t *topics);
 /* Does all that is possible now. Returns the monotonic time at which to call it again at the latest. */
 int64_t copier_step(struct copier *c, int64_t now_ms, int64_t wall_ms);
 

@@ -108,7 +108,7 @@ struct hold {
 enum query { QUERY_NONE, QUERY_EPOCH, QUERY_EARLIEST, QUERY_LATEST, QUERY_WATERMARK };
 
 struct origin_question {
-    int64_t producer, offset;
+    int64_t producer, offset, end_offset;
     int64_t asked_ms; /* 0: there is no question */
 };
 
@@ -143,6 +143,9 @@ struct partition {
     bool is_starved;                   /* the last response had no room for its next batch */
     struct origin_question question;
     struct buf answers; /* struct origin_answer */
+    int64_t withheld_since_ms; /* a way back has stopped before its first record; 0: no */
+    bool is_approved;          /* that record may be copied */
+    bool is_target_unready;    /* the target's trouble comes from its metadata, not from a request */
     struct list inputs, ready_node;
 
     struct list outputs, writing_node;
@@ -173,6 +176,8 @@ struct topic {
     bool is_deleted;  /* the filter selects it, and it has positions, but the source does not list it */
     bool is_new;      /* it appeared after the baseline */
     bool is_denied;   /* the target does not authorize describing it */
+    bool has_switched;      /* its producers have passed the opposite replicator's cutover check */
+    bool is_compacted_more; /* at the target, but not at the source */
     struct partition **partitions;
     int32_t partitions_n, selected_n;
     int64_t message_bytes_max, in_sync_min; /* 0: not known yet */

@@ -23,14 +23,16 @@ enum record_origin origins_find(const struct copier *c, const struct partition *
 
 void origins_ask(struct copier *c, struct partition *p, const struct kf_batch *batch)
 {
-    p->question = (struct origin_question){ identify_producer(batch), p->built_offset, c->now_ms };
+    p->question = (struct origin_question){ identify_producer(batch), p->built_offset,
+                                            max_i64(p->end_offset, batch->last_offset + 1), c->now_ms };
     partition_drop_inputs(c, p);
     c->edition++;
 }
 
 void origins_forget(struct partition *p)
 {
-    p->question.asked_ms = 0;
+    p->question.asked_ms = p->withheld_since_ms = 0;
+    p->is_approved = false;
     buf_done(&p->answers);
 }
 
@@ -49,12 +51,13 @@ json_t *origins_list_questions(const struct copier *c)
         OWNED_MEM char *key = p->question.asked_ms ? make_key(p) : NULL;
 
         if (key)
-            json_object_set_new(questions, key,
-                                json_pack("{s:s, s:i, s:i, s:I, s:b, s:I}", "topic", p->topic->names[SOURCE],
-                                          "partition", p->index, "lineage", p->working.lineage, "offset",
-                                          (json_int_t)p->question.offset, "isTransactional",
-                                          p->question.producer >= 0, "ageMs",
-                                          (json_int_t)(c->now_ms - p->question.asked_ms)));
+            json_object_set_new(
+                questions, key,
+                json_pack("{s:s, s:i, s:i, s:I, s:b, s:I, s:I}", "topic", p->topic->names[SOURCE],
+                          "partition", p->index, "lineage", p->working.lineage, "offset",
+                          (json_int_t)p->question.offset, "isTransactional", p->question.producer >= 0,
+                          "ageMs", (json_int_t)(c->now_ms - p->question.asked_ms), "endOffset",
+                          (json_int_t)p->question.end_offset));
     }
     return questions;
 }

@@ -34,6 +34,8 @@ void topic_read_limits(const struct copier *c, struct topic *t)
             t->partitions[i]->hold.retry_at_ms = 0;
     t->message_bytes_max = max;
     t->tombstone_ms = json_get_int_or(log, "tombstoneMs", -1);
+    t->is_compacted_more =
+        json_get_bool(json_object_get(limits, "target"), "isCompacted") && !json_get_bool(log, "isCompacted");
     t->in_sync_min = json_integer_value(json_object_get(limits, "minInSyncReplicas"));
 }
 
@@ -203,7 +205,7 @@ bool partition_can_copy(const struct copier *c, const struct partition *p)
     return p->has_working && p->index < t->selected_n && p->hold.retry_at_ms <= c->now_ms &&
            t->is_listed[TARGET] && t->message_bytes_max && p->leaders[TARGET].broker &&
            p->leaders[TARGET].in_sync_n >= t->in_sync_min && !partition_is_recreated(p, SOURCE) &&
-           !partition_is_recreated(p, TARGET) && !p->question.asked_ms;
+           !partition_is_recreated(p, TARGET) && !p->question.asked_ms && !p->withheld_since_ms;
 }
 
 bool partition_is_suspect(const struct partition *p)

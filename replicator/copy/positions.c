@@ -3,6 +3,8 @@
 
 /* Kafka's default transaction.timeout.ms. */
 enum { OPEN_TRANSACTION_MS = 60000 };
+/* The group thread learns of a passed cutover check within this time. */
+enum { SWITCH_DELAY_MS = 5000 };
 
 /* A token depends only on stored state, so it stays valid across restarts. */
 static char *make_token(const struct partition *p, enum replicator_problem problem, int64_t offset)
@@ -102,6 +104,11 @@ static char *make_tombstone_token(const struct partition *p)
     return end ? make_token(p, PROBLEM_TOMBSTONES_MISSED, end) : NULL;
 }
 
+static char *make_approval_token(const struct partition *p)
+{
+    return make_token(p, PROBLEM_CHANGE_WITHHELD, p->built_offset);
+}
+
 static void apply_resolutions(struct copier *c, struct partition *p)
 {
     bool is_target_new = partition_is_recreated(p, TARGET);
@@ -145,9 +152,11 @@ static void check_target(struct copier *c, struct partition *p)
         /* A new topic appears within moments, and an outage is not worth polling for. */
         c->clusters[TARGET].is_outdated |= !trouble_has_lasted(c, &p->troubles[TARGET], PATIENCE_MS);
         trouble_note(c, &p->troubles[TARGET], reason);
-    } else if (!p->outputs_n && list_empty(&p->inputs) && !partition_is_suspect(p)) {
+    } else if ((p->is_target_unready || (!p->outputs_n && list_empty(&p->inputs))) &&
+               !partition_is_suspect(p)) {
         trouble_clear(&p->troubles[TARGET]);
     }
+    p->is_target_unready = reason != NULL && !p->outputs_n;
 }
 
 static void sweep_partition(struct copier *c, struct partition *p)
@@ -167,6 +176,14 @@ static void sweep_partition(struct copier *c, struct partition *p)
         /* The topic was only hidden by its permissions. */
         if (uuid_eq(&p->working.history.earlier_topic_id, &p->topic->ids[SOURCE]))
             p->working.history.earlier_end = 0;
+        partition_mark_dirty(c, p);
+    }
+    if (p->withheld_since_ms && (p->topic->has_switched || is_resolved(c, make_approval_token(p)))) {
+        p->withheld_since_ms = 0;
+        p->is_approved = true;
+    }
+    if (p->topic->is_compacted_more && p->working.history.compacted_end < p->working.open.target_end) {
+        p->working.history.compacted_end = p->working.open.target_end;
         partition_mark_dirty(c, p);
     }
     if (!p->outputs_n && json_array_size(c->spec->resolutions))
@@ -222,6 +239,11 @@ static void describe_trouble(const struct copier *c, const struct partition *p, 
 
 static void describe_waits(const struct copier *c, const struct partition *p, json_t *problems)
 {
+    if (p->withheld_since_ms && c->now_ms - p->withheld_since_ms >= SWITCH_DELAY_MS)
+        add_problem(problems, p, PROBLEM_CHANGE_WITHHELD, make_approval_token(p),
+                    "the new cluster has records of its own, but the topic has passed no cutover check. The "
+                    "way back needs approval to copy them, and all later ones, to the old cluster. Do not "
+                    "approve the records of a trial.");
     if (p->question.asked_ms && c->now_ms - p->question.asked_ms >= PATIENCE_MS)
         add_problem(problems, p, PROBLEM_SOURCE_PARTITION_UNAVAILABLE, NULL,
                     "copying waits for the source's topics " REPLICATOR_STATE_TOPIC_PREFIX

@@ -208,6 +208,8 @@ static err_t add_record(struct rebuild *r, const struct kf_record *record)
         r->offset++;
         return ERR_OK;
     }
+    if (r->withholds)
+        return ERR_FORBIDDEN;
     if ((r->records_max && r->records == r->records_max) || r->bytes >= REBUILD_OUTPUT_BYTES_MAX)
         return ERR_AGAIN;
     if (record->key.n + record->value.n + cursor_left(&record->headers) > PRODUCED_PLAIN_BYTES_MAX)

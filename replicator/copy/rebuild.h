@@ -42,6 +42,7 @@ struct rebuild {
     struct slice origin; /* the value of the header to append; null: none */
     struct slice loop;   /* the origin header that names the target; null: none */
     enum record_origin verdict; /* on the records with that header in the next source batch */
+    bool withholds;             /* no record may be added */
     struct list *batches; /* receives struct rebuilt */
     /* Set by the caller, and advanced. */
     int32_t sequence;
@@ -59,6 +60,7 @@ struct rebuild {
 /* Adds the records of a source batch. After an error, `offset` is the first record that was not added:
  *   ERR_AGAIN      `records_max` or REBUILD_OUTPUT_BYTES_MAX is reached
  *   ERR_BUSY       the record needs a `verdict`
+ *   ERR_FORBIDDEN  it `withholds` the record
  *   ERR_TOO_LARGE  the record does not fit in a batch of `message_bytes_max`
  *   ERR_CORRUPT    the batch is malformed, or it or the record exceeds what a broker stores (limits.h) */
 err_t rebuild_add(struct rebuild *r, const struct kf_batch *source);

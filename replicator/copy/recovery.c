@@ -28,8 +28,9 @@ json_t *recovery_make_owner(const struct copier *c)
 {
     OWNED_MEM char *prefix = replicator_target_topic(c->spec, str_of(""));
 
-    return json_pack("{s:I, s:s, s:s, s:i}", "generation", (json_int_t)c->spec->generation, "sourceClusterId",
-                     c->clusters[SOURCE].id, "prefix", prefix, "slot", c->transaction.slot);
+    return json_pack("{s:I, s:s, s:s, s:i, s:o*}", "generation", (json_int_t)c->spec->generation,
+                     "sourceClusterId", c->clusters[SOURCE].id, "prefix", prefix, "slot", c->transaction.slot,
+                     "wayBack", c->spec->is_way_back ? json_true() : NULL);
 }
 
 static bool apply_owner(struct copier *c, const json_t *owner)

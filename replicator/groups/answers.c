@@ -5,12 +5,18 @@
 
 enum { METADATA_DELAY_MS = 3000 };
 
+static void end_search(struct search *s)
+{
+    json_decref(s->results);
+    json_decref(s->inquiries);
+    auditor_done(&s->auditor);
+}
+
 void answers_done(struct answers *a)
 {
     json_decref(a->origins);
-    json_decref(a->own_records);
-    json_decref(a->inquiries);
-    auditor_done(&a->auditor);
+    end_search(&a->for_topics);
+    end_search(&a->for_origins);
 }
 
 static err_t judge_origin(const struct round *r, const json_t *question, struct origin_verdict *ret)
@@ -45,25 +51,59 @@ static err_t judge_origin(const struct round *r, const json_t *question, struct 
     return e;
 }
 
-void answers_judge_origins(struct answers *a, const struct round *r, json_t *questions, bool has_runs)
+static void add_answer(json_t *answers, const char *key, struct origin_verdict v)
+{
+    json_object_set_new(answers, key,
+                        json_pack("{s:b, s:b, s:I}", "isLoop", v.is_loop, "isCertain", v.is_certain, "until",
+                                  (json_int_t)v.until));
+}
+
+/* Without runs, a header can be from an earlier move. It is if the target never had records of its own. */
+static bool may_be_outdated(const struct round *r, const json_t *question, struct origin_verdict v)
+{
+    const struct replicated_partition *p = topology_find(
+        r->resolver->topology, json_get_str(question, "topic"), (int32_t)json_get_int(question, "partition"));
+
+    return v.is_loop && !v.is_certain && !r->settings->spec.is_way_back &&
+           p->sides[REPLICATOR_TARGET].offsets[OFFSET_START] == 0;
+}
+
+void answers_judge_origins(struct answers *a, struct round *r, struct topology *t, json_t *questions,
+                           bool has_runs)
 {
     json_t *answers = json_object(), *question;
+    json_auto_t *doubts = json_object(); /* {<topic>: {<key>: true}} */
     const char *key;
 
     json_object_foreach (questions, key, question) {
         struct origin_verdict v = { json_get_bool(question, "isTransactional"), false, INT64_MAX };
+        json_auto_t *doubt = json_pack("{s:{s:b}}", json_get_text(question, "topic"), key, true);
 
-        if (!has_runs || !judge_origin(r, question, &v))
-            json_object_set_new(answers, key,
-                                json_pack("{s:b, s:b, s:I}", "isLoop", v.is_loop, "isCertain", v.is_certain,
-                                          "until", (json_int_t)v.until));
+        if (has_runs && judge_origin(r, question, &v))
+            continue;
+        add_answer(answers, key, v);
+        if (has_runs && may_be_outdated(r, question, v))
+            json_object_update_recursive(doubts, doubt);
+    }
+    (void)answers_find_own_records(&a->for_origins, r, t, doubts);
+    json_object_foreach (questions, key, question) {
+        const char *topic = json_get_text(question, "topic");
+        const json_t *result = json_object_get(a->for_origins.results, topic);
+
+        if (!json_object_get(json_object_get(doubts, topic), key))
+            continue;
+        if (!result)
+            json_object_del(answers, key);
+        else if (!json_get_bool(result, "found"))
+            add_answer(answers, key,
+                       (struct origin_verdict){ false, true, json_get_int(question, "endOffset") });
     }
     json_decref(a->origins);
     a->origins = answers;
 }
 
 /* Returns NULL while the answer is unknown. */
-static json_t *conclude_inquiry(const struct answers *a, const struct round *r, struct str name)
+static json_t *conclude_inquiry(const struct search *a, const struct round *r, struct str name)
 {
     const struct topology *t = r->resolver->topology;
     const struct replicated_partition *p = topology_find(t, name, 0);
@@ -94,7 +134,7 @@ static json_t *conclude_inquiry(const struct answers *a, const struct round *r, 
     return is_complete ? json_false() : NULL;
 }
 
-bool answers_find_own_records(struct answers *a, struct round *r, struct topology *t, json_t *inquiries)
+bool answers_find_own_records(struct search *a, struct round *r, struct topology *t, json_t *inquiries)
 {
     json_t *answers = json_object(), *id;
     struct map open = { 0 };
@@ -102,7 +142,7 @@ bool answers_find_own_records(struct answers *a, struct round *r, struct topolog
     err_t e = ERR_OK;
 
     json_object_foreach (inquiries, topic, id) {
-        json_t *known = json_object_get(a->own_records, topic);
+        json_t *known = json_object_get(a->results, topic);
 
         if (json_equal(json_object_get(known, "id"), id))
             json_object_set(answers, topic, known);
@@ -125,7 +165,7 @@ bool answers_find_own_records(struct answers *a, struct round *r, struct topolog
             json_object_set_new(answers, topic, json_pack("{s:O, s:o}", "id", id, "found", found));
     }
     map_done(&open);
-    json_decref(a->own_records);
-    a->own_records = answers;
+    json_decref(a->results);
+    a->results = answers;
     return e == ERR_BUSY;
 }

@@ -103,6 +103,8 @@ static err_t begin_walk(struct walk *w)
         return e;
     if (s->mode == AUDIT_OWN_RECORDS)
         d->reverse_n = 0;
+    else if (d->forward.position->history.compacted_end > d->target_start)
+        w->reads_all = true;
     for (size_t i = 0; i <= d->reverse_n; i++) {
         struct mapping *m = i ? &w->runs.reverse[i - 1] : &d->forward;
 
@@ -287,15 +289,20 @@ static err_t reach_span(struct walk *w, enum replicator_side side, struct audit_
 static err_t walk_target(struct walk *w, int64_t until)
 {
     struct audit_cursor *c = &w->audit->cursors[TARGET];
+    /* A transaction that was open there can commit before it is read, with runs that are not known yet. */
+    int64_t stable = w->step->partition->sides[TARGET].offsets[OFFSET_STABLE];
     struct span s;
     err_t e;
 
-    while (!(e = reach_span(w, TARGET, c, until, &s)) && s.length) {
+    while (!(e = reach_span(w, TARGET, c, min_i64(until, stable), &s)) && s.length) {
         *c = (struct audit_cursor){ c->offset + s.length, s.mapping };
         w->audit->waiting_since_ms = 0;
         if (check_budget(w))
             return ERR_BUSY;
     }
+    if (!e && c->offset < until)
+        return why(w->reterr, ERR_AGAIN, "%.*s-%d has an open transaction at offset %lld at the target",
+                   PARTITION_ARG(w->step->partition), (long long)stable);
     return e;
 }
 
@@ -305,6 +312,8 @@ static void note_lone_record(struct walk *w, enum replicator_side side, const st
     const struct log_settings *logs = w->step->partition->topic->logs;
     struct audit *a = w->audit;
 
+    if (side == SOURCE && d->is_tombstone)
+        a->tombstones_removed_end = max_i64(a->tombstones_removed_end, d->end);
     if (side == SOURCE && !(logs[SOURCE].is_compacted && logs[TARGET].is_compacted))
         note_fault(a, FAULT_REMOVED, d->offset);
     else if (w->is_sample)

@@ -44,6 +44,7 @@ struct audit {
     int64_t goals[REPLICATOR_SIDES]; /* set by the owner */
     int64_t faults[AUDIT_FAULTS];    /* the first of each kind; -1: none */
     const char *difference;          /* the part in which the record of FAULT_DIFFERENT differs */
+    int64_t tombstones_removed_end;  /* follows the last source tombstone that the target has removed */
     int64_t compared, sampled, skipped, last_skipped;
     int64_t waiting_since_ms; /* for an opposite replicator to pass the target's cursor; 0: not waiting */
     struct map lone_keys;     /* those whose last record so far is on one side only */

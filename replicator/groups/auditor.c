@@ -110,7 +110,7 @@ static struct entry *prepare_entry(struct auditor *a, const struct resolver *res
 
     if (resolver_get_runs(resolver, p, &runs, reterr))
         return NULL;
-    if (target_end < 0) {
+    if (target_end < 0 || p->sides[REPLICATOR_TARGET].offsets[OFFSET_STABLE] < 0) {
         (void)why(reterr, ERR_AGAIN, "%.*s-%d is unavailable at the target", PARTITION_ARG(p));
         return NULL;
     }
@@ -266,7 +266,8 @@ err_t auditor_run(struct auditor *a, struct round *r, struct topology *t, const 
     entries = (struct entry **)arena_array(&arena, n + 1, sizeof(struct entry *));
     s.entries = (struct entry **)arena_array(&arena, n + 1, sizeof(struct entry *));
     /* The positions precede the end offsets, and those precede the runs. So the target has every copy before
-     * the source's goal, and the runs cover every copy before either goal. */
+     * the source's goal, and the runs cover every copy before that goal or the target's stable offset. */
+    topology_list_offsets(t, REPLICATOR_TARGET, OFFSET_STABLE);
     topology_list_offsets(t, REPLICATOR_TARGET, OFFSET_END);
     n = 0;
     for (const struct replicated_partition *p = NULL; (p = topology_next(t, p));) {

@@ -1,5 +1,6 @@
 #include "replicator/groups/cutover_check.h"
 
+#include "api/replicator/status.h"
 #include "common/clock.h"
 #include "common/json.h"
 #include "common/log.h"
@@ -96,7 +97,7 @@ static void observe_lag(const struct cutover_check *c, const struct round *r, st
 
         if (resolver_get_runs(r->resolver, p, &runs, ret))
             return;
-        if (!p->topic->has_logs)
+        if (!p->topic->logs[REPLICATOR_TARGET].is_known)
             why_set_first(ret, "the target topic of %.*s-%d is not ready", PARTITION_ARG(p));
         lag = p->sides[REPLICATOR_SOURCE].offsets[OFFSET_END] -
               runs.directions.forward.position->open.source_to;
@@ -147,7 +148,7 @@ static void observe_commits(struct cutover_check *c, const struct round *r, stru
         /* Consumers that keep committing at the target must not prevent a verdict. */
         int target = at->has_moved ? 2 : (at->target > expected) - (at->target < expected);
 
-        if (at->has_left || at->is_echo)
+        if (at->has_left || (at->is_echo && at->target >= 0))
             continue;
         if (at->resolution.translation.accuracy == TRANSLATION_AHEAD && !must_be_quiet(c, at->partition))
             why_set_first(&o->obstacles[CUTOVER_WAITING_FOR_LAG],
@@ -220,6 +221,7 @@ static void apply_observation(struct cutover_check *c, struct cutover_observatio
 {
     enum cutover_phase before = c->state.phase;
 
+    c->is_stuck = false;
     o->now_ms = clock_mono_ms();
     c->is_due = cutover_observe(&c->state, o);
     c->is_in_pass &= c->is_due && !o->written.text[0];
@@ -234,6 +236,31 @@ void cutover_check_report_outage(struct cutover_check *c, const char *reason)
 
     why_set_first(&o.unknown, "the clusters cannot be checked: %s", reason);
     apply_observation(c, &o);
+}
+
+static bool needs_operator(const struct round *r, const json_t *problem)
+{
+    enum replicator_problem kind = replicator_problem_find(json_get_text(problem, "code"));
+    const struct replicated_partition *p =
+        kind == PROBLEM_CHANGE_WITHHELD
+            ? topology_find(r->resolver->topology, json_get_str(problem, "topic"), 0)
+            : NULL;
+
+    /* A withheld setting stops nothing, unlike a withheld record or partition. */
+    if (p)
+        return json_object_get(problem, "partition") ||
+               p[p->topic->partitions_n - 1].sides[REPLICATOR_TARGET].leader < 0;
+    return json_object_get(problem, "token") || kind == PROBLEM_TARGET_BLOCKED;
+}
+
+static bool is_stuck(const struct cutover_check *c, const struct round *r)
+{
+    json_auto_t *problems = c->state.phase == CUTOVER_WAITING_FOR_LAG ? collect_problems(r) : NULL;
+
+    for (size_t i = 0; i < json_array_size(problems); i++)
+        if (needs_operator(r, json_array_get(problems, i)))
+            return true;
+    return false;
 }
 
 static void select_topics(struct cutover_check *c, struct round *r, const struct topology *t)
@@ -263,6 +290,7 @@ void cutover_check_observe(struct cutover_check *c, struct round *r, struct topo
     o.obstacles[CUTOVER_SYNCING_OFFSETS] = r->obstacle.text[0] ? r->obstacle : r->pending;
     c->groups = r->switching_groups;
     apply_observation(c, &o);
+    c->is_stuck = is_stuck(c, r);
 }
 
 static err_t reach_verdict(struct cutover_check *c, const struct round *r)
@@ -273,7 +301,7 @@ static err_t reach_verdict(struct cutover_check *c, const struct round *r)
 
     if (e)
         return e;
-    e = result.findings_n ? ERR_OK : round_release_groups(r, &c->interruption);
+    e = result.findings_n ? ERR_OK : round_release_clients(r, &c->interruption);
     verification_done(e ? &result : &c->verification);
     if (e)
         return e;
@@ -318,7 +346,7 @@ static void write_message(const struct cutover_check *c, const struct replicator
     } else if (c->state.phase != CUTOVER_VERIFYING) {
         buf_put_text(out, c->state.message.text);
     } else if (c->interruption.text[0]) {
-        buf_printf(out, "The verification waits because %s.", c->interruption.text);
+        buf_printf(out, "The verification is waiting: %s.", c->interruption.text);
     } else {
         buf_put_text(out, "Comparing the records and the groups' offsets on both sides.");
     }
@@ -342,13 +370,13 @@ json_t *cutover_check_describe(const struct cutover_check *c, const struct repli
     json_object_foreach (c->topics, name, value)
         json_array_append_new(topics, json_string(name));
     return json_pack(
-        "{s:I, s:s, s:s, s:o, s:o, s:I, s:I, s:I, s:b, s:O, s:{s:I, s:I}}", "id", (json_int_t)c->state.id,
-        "phase", cutover_phase_name(phase), "message", message, "findings",
+        "{s:I, s:s, s:s, s:o, s:o, s:I, s:I, s:I, s:b, s:O, s:{s:I, s:I}, s:b}", "id",
+        (json_int_t)c->state.id, "phase", cutover_phase_name(phase), "message", message, "findings",
         phase == CUTOVER_FAILED ? json_incref(c->verification.findings) : json_array(), "warnings",
         phase > CUTOVER_VERIFYING ? json_incref(c->verification.warnings) : json_array(), "partitions",
         (json_int_t)c->partitions, "groups", (json_int_t)c->groups, "recordsCompared",
         (json_int_t)(phase > CUTOVER_VERIFYING ? c->verification.records_compared : 0), "full",
         c->auditor.mode == AUDIT_FULL, "topics", topics, "progress", "offsets",
         (json_int_t)(c->auditor.offsets_total - c->auditor.offsets_remaining), "offsetsTotal",
-        (json_int_t)c->auditor.offsets_total);
+        (json_int_t)c->auditor.offsets_total, "stuck", c->is_stuck);
 }

@@ -13,6 +13,7 @@ struct cutover_check {
     int64_t partitions, groups;
     json_t *topics; /* whose producers switch, as the keys of an object */
     struct auditor auditor;
+    bool is_stuck;
     bool is_due, is_in_pass; /* a verification is needed, and has begun */
     struct verification verification;
     struct why interruption; /* of the last verification */

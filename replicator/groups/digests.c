@@ -106,7 +106,7 @@ static err_t fill_window(struct digest_reader *r, int64_t offset, struct why *re
         return ERR_OK;
     return why(reterr, e, "cannot read %.*s-%d at offset %lld: %s", STR_ARG(r->address.topic),
                r->address.partition, (long long)r->window_to,
-               e == ERR_AGAIN ? "the offset is not readable yet, as in an open transaction" : err_text(e));
+               e == ERR_AGAIN ? "the offset is not readable yet" : err_text(e));
 }
 
 static const struct digest *search_window(const struct digest_reader *r, int64_t offset)

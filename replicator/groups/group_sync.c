@@ -23,6 +23,7 @@ struct group_sync {
     struct cutover_check cutover;
     struct answers answers;
     json_t *problems; /* of the last round that visited all groups */
+    json_t *switched;
     struct why delay;
     int64_t delayed_ms, pruned_ms; /* monotonic; 0: never */
     int64_t count, failures, synced_ms;
@@ -41,11 +42,12 @@ static void post_status(const struct group_sync *s)
         replicator_problem_add(problems, PROBLEM_GROUP_OFFSETS, "Offset synchronization is delayed: %s.",
                                s->delay.text);
     board_post(s->board, BOARD_GROUPS,
-               json_pack("{s:o, s:{s:I, s:I, s:o}, s:o*, s:O*, s:O*}", "problems", problems, "groups",
-                         "count", (json_int_t)s->count, "syncFailures", (json_int_t)s->failures, "syncedAtMs",
-                         s->synced_ms ? json_integer(s->synced_ms) : json_null(), "cutover",
+               json_pack("{s:o, s:{s:I, s:I, s:o}, s:o*, s:O*, s:O*, s:O*}", "problems", problems,
+                         "groups", "count", (json_int_t)s->count, "syncFailures", (json_int_t)s->failures,
+                         "syncedAtMs", s->synced_ms ? json_integer(s->synced_ms) : json_null(), "cutover",
                          cutover_check_describe(&s->cutover, &s->settings->spec), "origins",
-                         s->answers.origins, "ownRecords", s->answers.own_records));
+                         s->answers.origins, "ownRecords", s->answers.for_topics.results, "switchedTopics",
+                         s->switched));
 }
 
 static void record_round(struct group_sync *s, const struct round *r)
@@ -123,7 +125,7 @@ static err_t prepare_round(struct group_sync *s, struct round *r, const json_t *
     if (located)
         e = why(reterr, located, "%s", reason.text);
     if (!e || is_lasting(e)) {
-        answers_judge_origins(&s->answers, r, json_object_get(copy, "origins"), !e);
+        answers_judge_origins(&s->answers, r, *ret, json_object_get(copy, "origins"), !e);
         post_status(s);
     }
     if (!is_lasting(e) || spec->syncs_groups)
@@ -154,8 +156,11 @@ static bool run_round(struct group_sync *s, const json_t *copy)
     if (e) {
         r.delay = reason;
     } else {
+        json_decref(s->switched);
+        s->switched = round_list_switched_there(&r);
         prune_chunks(s, &r, t);
-        is_urgent = answers_find_own_records(&s->answers, &r, t, json_object_get(topics, "inquiries"));
+        is_urgent =
+            answers_find_own_records(&s->answers.for_topics, &r, t, json_object_get(topics, "inquiries"));
         if (s->settings->spec.syncs_groups)
             round_sync_groups(&r);
     }
@@ -188,7 +193,7 @@ static int64_t choose_pause_ms(const struct replicator_spec *spec, const json_t 
         return QUESTION_ROUND_MS;
     if (spec->cutover_id)
         return CUTOVER_ROUND_MS;
-    return spec->syncs_groups ? ROUND_MS : PRUNE_MS;
+    return spec->syncs_groups || spec->withholds_records ? ROUND_MS : PRUNE_MS;
 }
 
 void group_sync_run(struct board *board, const char *data_dir)
@@ -217,6 +222,7 @@ void group_sync_run(struct board *board, const char *data_dir)
     answers_done(&s.answers);
     resolver_done(&s.resolver);
     json_decref(s.problems);
+    json_decref(s.switched);
     kf_cluster_free(s.sessions[REPLICATOR_SOURCE]);
     kf_cluster_free(s.sessions[REPLICATOR_TARGET]);
     settings_free(s.settings);

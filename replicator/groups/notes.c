@@ -5,7 +5,7 @@
 #include "common/mem.h"
 
 enum { NOTES_VERSION = 1, KEY_HEAD_BYTES = 2 };
-enum { KIND_NOTE = 'n', KIND_MEMBER = 'm', KIND_SELECTION = 'f', KIND_RELEASE = 'r' };
+enum { KIND_NOTE = 'n', KIND_MEMBER = 'm', KIND_SELECTION = 'f', KIND_RELEASE = 'r', KIND_SWITCH = 't' };
 
 static void put_field(struct buf *out, struct slice field)
 {
@@ -73,6 +73,7 @@ void notes_done(struct notes *n)
     map_free_values(&n->offsets);
     map_done(&n->members);
     map_done(&n->released);
+    map_done(&n->switched);
     *n = (struct notes){ 0 };
 }
 
@@ -104,20 +105,26 @@ static err_t apply_note(struct notes *n, struct slice key, struct slice value)
     return ERR_OK;
 }
 
+static void apply_mark(struct map *marks, struct slice key, struct slice value)
+{
+    if (value.n && value.p[0])
+        map_set(marks, key.p + KEY_HEAD_BYTES, key.n - KEY_HEAD_BYTES, (void *)(uintptr_t)value.p[0]);
+    else
+        map_remove(marks, key.p + KEY_HEAD_BYTES, key.n - KEY_HEAD_BYTES);
+}
+
 err_t notes_apply(struct notes *n, struct slice key, struct slice value)
 {
     if (key.n < KEY_HEAD_BYTES || key.p[0] != NOTES_VERSION)
         return ERR_OK;
     if (key.p[1] == KIND_NOTE)
         return apply_note(n, key, value);
-    if (key.p[1] == KIND_MEMBER || key.p[1] == KIND_RELEASE) {
-        struct map *groups = key.p[1] == KIND_MEMBER ? &n->members : &n->released;
-
-        if (value.p)
-            map_set(groups, key.p + KEY_HEAD_BYTES, key.n - KEY_HEAD_BYTES, n);
-        else
-            map_remove(groups, key.p + KEY_HEAD_BYTES, key.n - KEY_HEAD_BYTES);
-    }
+    if (key.p[1] == KIND_MEMBER)
+        apply_mark(&n->members, key, value);
+    else if (key.p[1] == KIND_RELEASE)
+        apply_mark(&n->released, key, value);
+    else if (key.p[1] == KIND_SWITCH)
+        apply_mark(&n->switched, key, value);
     if (key.p[1] != KIND_SELECTION)
         return ERR_OK;
     if (value.p && value.n < sizeof(n->filter_hash))
@@ -162,23 +169,45 @@ void notes_put_note(struct record_list *out, struct note_key key, const struct n
     record_list_add(out, buf_slice(&name), slice_make(value.p, value.n));
 }
 
-static void put_group(struct record_list *out, uint8_t kind, struct str group, bool is_member)
+/* A `mark` of 0 deletes. */
+static void put_mark(struct record_list *out, uint8_t kind, struct str name, uint8_t mark)
 {
     OWNED_BUF key = { 0 };
 
     begin_key(&key, kind);
-    buf_put(&key, group.p, group.n);
-    record_list_add(out, buf_slice(&key), is_member ? slice_make("1", 1) : slice_make(NULL, 0));
+    buf_put(&key, name.p, name.n);
+    record_list_add(out, buf_slice(&key), mark ? slice_make(&mark, 1) : slice_make(NULL, 0));
 }
 
 void notes_put_member(struct record_list *out, struct str group, bool is_member)
 {
-    put_group(out, KIND_MEMBER, group, is_member);
+    put_mark(out, KIND_MEMBER, group, is_member ? '1' : 0);
 }
 
-void notes_put_release(struct record_list *out, struct str group, bool is_released)
+void notes_put_release(struct record_list *out, struct str group, enum release release)
 {
-    put_group(out, KIND_RELEASE, group, is_released);
+    put_mark(out, KIND_RELEASE, group, (uint8_t)release);
+}
+
+static struct str name_switch(struct buf *out, struct str topic, const struct uuid *target_id)
+{
+    buf_put(out, target_id->b, sizeof(target_id->b));
+    buf_put(out, topic.p, topic.n);
+    return str_make((const char *)out->p, out->n);
+}
+
+void notes_put_switch(struct record_list *out, struct str topic, const struct uuid *target_id)
+{
+    OWNED_BUF name = { 0 };
+
+    put_mark(out, KIND_SWITCH, name_switch(&name, topic, target_id), '1');
+}
+
+bool notes_has_switch(const struct notes *n, struct str topic, const struct uuid *target_id)
+{
+    OWNED_BUF name = { 0 };
+
+    return map_get_str(&n->switched, name_switch(&name, topic, target_id)) != NULL;
 }
 
 void notes_put_selection(struct record_list *out, const uint64_t *filter_hash)

@@ -5,7 +5,8 @@
  *   'n'  partition, source topic, group   a note (overwrite.h)
  *   'm'  group                            the group belongs to the fixed selection
  *   'r'  group                            the group is released: it has passed a cutover check, and has not
- *                                         consumed at the source since
+ *                                         consumed at the source since; the value is an enum release
+ *   't'  target topic id, source topic    the topic's producers have passed a cutover check
  *   'f'                                   the selection is complete; the value identifies its filter */
 #ifndef KLAMM_REPLICATOR_GROUPS_NOTES_H
 #define KLAMM_REPLICATOR_GROUPS_NOTES_H
@@ -13,10 +14,18 @@
 #include "common/map.h"
 #include "replicator/groups/overwrite.h"
 
+enum release {
+    RELEASE_NONE,
+    RELEASE_PASSED = '1',
+    RELEASE_MOVED = 'm',   /* it has also committed at the target */
+    RELEASE_REWOUND = 'r', /* and then lost an offset there, which was replaced by the source's older one */
+};
+
 /* The zero struct is empty. */
 struct notes {
     struct map offsets; /* encoded key -> struct note */
     struct map members, released; /* group name */
+    struct map switched;
     bool has_selection;
     uint64_t filter_hash;
 };
@@ -46,15 +55,18 @@ struct note *notes_find(const struct notes *n, struct note_key key);
 /* As map_next, over the notes' keys. */
 bool notes_next_key(const struct notes *n, size_t *at, struct note_key *ret);
 
-static inline bool notes_is_released(const struct notes *n, struct str group)
+static inline enum release notes_get_release(const struct notes *n, struct str group)
 {
-    return map_get_str(&n->released, group) != NULL;
+    return (enum release)(uintptr_t)map_get_str(&n->released, group);
 }
+
+bool notes_has_switch(const struct notes *n, struct str topic, const struct uuid *target_id);
 
 /* These append a record. NULL and false delete. */
 void notes_put_note(struct record_list *out, struct note_key key, const struct note *note);
 void notes_put_member(struct record_list *out, struct str group, bool is_member);
-void notes_put_release(struct record_list *out, struct str group, bool is_released);
+void notes_put_release(struct record_list *out, struct str group, enum release release);
+void notes_put_switch(struct record_list *out, struct str topic, const struct uuid *target_id);
 void notes_put_selection(struct record_list *out, const uint64_t *filter_hash);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "replicator/groups/ledger.h"
 
-enum { OPPOSITES_MAX = 16 };
+enum { OPPOSITES_MAX = 100 };
 
 /* The zero struct is empty. */
 struct opposites {

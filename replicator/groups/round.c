@@ -17,7 +17,8 @@ enum { BATCH_GROUPS = 50, NOTES_MAX = 500000, GROUP_NAME_BYTES = 256 };
 struct visit {
     const struct listed_group *group;
     struct group_offsets *source, *target, commits;
-    bool has_problem, is_released;
+    bool has_problem;
+    enum release release;
     bool switches; /* in the cutover of a final round */
 };
 
@@ -122,8 +123,8 @@ static void report_accuracy(struct round *r, struct visit *v, const struct place
     } else if (found->stalled_topic) {
         (void)why(&text, ERR_INVALID,
                   "the target's record at offset %lld of %.*s-%d has not been copied to the source, and the "
-                  "group is held before it. Run the opposite replicator, or delete the source's topic %s to "
-                  "skip such records",
+                  "group is held before it. See the opposite replicator's status. If it was deleted, delete "
+                  "the source's topic %s to skip such records",
                   (long long)found->translation.offset, PARTITION_ARG(p), found->stalled_topic);
         report_problem(r, v, p, text.text);
     } else if (found->translation.accuracy == TRANSLATION_HELD && v->switches) {
@@ -217,13 +218,29 @@ static struct placement begin_placement(const struct round *r, const struct visi
     /* The error is UNSTABLE_OFFSET_COMMIT: a transaction at the target is committing this offset. */
     at.has_consumers = (listed && listed->has_members) || (target && target->error_code);
     at.is_echo = opposites_wrote(&r->resolver->opposites, make_key(v, p), offset);
-    at.is_released = v->is_released;
+    at.release = v->release;
     at.is_withheld = !at.is_echo && is_withheld(r, v, &at);
     at.has_left = at.is_echo && !r->settings->cutover_groups &&
                   (at.has_consumers ||
                    (at.target >= 0 &&
                     !note_explains(notes_find(&r->resolver->own->notes, make_key(v, p)), at.target)));
     return at;
+}
+
+static void set_release(struct visit *v, enum release release, struct record_list *notes)
+{
+    v->release = release;
+    notes_put_release(notes, v->group->name, release);
+}
+
+/* A copy is not translated back, unless the group switches and the original is gone. */
+static bool may_commit(const struct round *r, const struct visit *v, const struct placement *at)
+{
+    if (!at->is_echo)
+        return !at->is_withheld;
+    return v->switches && at->target < 0 && !at->has_consumers &&
+           at->resolution.translation.accuracy == TRANSLATION_EXACT &&
+           (!r->settings->spec.is_way_back || r->settings->cutover_groups);
 }
 
 static void visit_offset(struct round *r, struct visit *v, const struct committed_offset *source,
@@ -241,11 +258,11 @@ static void visit_offset(struct round *r, struct visit *v, const struct committe
     if (!p || source->offset < 0)
         return;
     at = begin_placement(r, v, p, source->offset);
-    if (r->is_final && !v->switches && !v->is_released && !at.is_echo &&
+    if (r->is_final && !v->switches && !v->release && !at.is_echo &&
         settings_switches_topic(r->settings, source->topic))
         why_set_first(&r->staying, "Group %.*s stays at the source, and reads topic %.*s",
                       STR_ARG(v->group->name), STR_ARG(source->topic));
-    if ((at.is_echo || at.is_withheld) && !v->switches)
+    if (!may_commit(r, v, &at) && !v->switches)
         return;
     if (!at.has_left)
         e = resolver_translate(r->resolver, p, source->offset, source->leader_epoch, &at.resolution, &reason);
@@ -253,11 +270,17 @@ static void visit_offset(struct round *r, struct visit *v, const struct committe
         report_error(r, v, e, "cannot translate its offset", reason.text);
         return;
     }
-    if (!at.is_echo && !at.is_withheld) {
+    if (may_commit(r, v, &at)) {
         decide_offset(r, v, source, &at, notes);
-        at.has_left = at.has_moved && v->is_released && !r->settings->cutover_groups;
+        at.has_left = at.has_moved && v->release && !r->settings->cutover_groups;
+        if (v->release == RELEASE_PASSED && at.has_moved)
+            set_release(v, RELEASE_MOVED, notes);
+        else if (v->release == RELEASE_MOVED && at.target < 0 && !at.has_moved && !at.is_echo)
+            set_release(v, RELEASE_REWOUND, notes);
         if (!at.has_moved)
             report_accuracy(r, v, &at);
+    } else if (at.is_echo && at.target < 0) {
+        report_accuracy(r, v, &at);
     }
     at.resolution.stalled_topic = NULL; /* it does not outlive the batch */
     if (v->switches)
@@ -341,11 +364,9 @@ static void prepare_visit(struct round *r, struct visit *v)
 
 static void visit_group(struct round *r, struct visit *v, struct arena *a, struct record_list *notes)
 {
-    v->is_released = notes_is_released(&r->resolver->own->notes, v->group->name);
-    if (v->is_released && has_resumed_at_source(r, v)) {
-        notes_put_release(notes, v->group->name, false);
-        v->is_released = false;
-    }
+    v->release = notes_get_release(&r->resolver->own->notes, v->group->name);
+    if (v->release && has_resumed_at_source(r, v))
+        set_release(v, RELEASE_NONE, notes);
     if (v->target->error)
         report_error(r, v, v->target->error, "cannot read its offsets at the target", v->target->reason);
     if (v->target->error || v->target->coordinator < 0)

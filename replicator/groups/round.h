@@ -17,7 +17,7 @@ struct placement {
     bool has_moved;     /* the group's consumers have committed at the target since it was synchronized */
     bool has_consumers; /* at the target */
     bool is_echo;       /* an opposite replicator committed the offset at the source */
-    bool is_released;   /* the group is (notes.h) */
+    enum release release;
     bool is_withheld;   /* a way back may not commit it */
     bool has_left;      /* the group already runs at the target, so the cutover does not check the offset */
 };
@@ -58,10 +58,12 @@ err_t round_refresh_state(struct round *r, struct why *reterr);
 /* Needs a successful round_refresh_state. */
 void round_sync_groups(struct round *r);
 
-/* Records that the switching groups have passed the cutover check. */
-err_t round_release_groups(const struct round *r, struct why *reterr);
+/* Records that the switching groups and topics have passed the cutover check. */
+err_t round_release_clients(const struct round *r, struct why *reterr);
 /* Whether the group has passed a cutover check of an opposite replicator that copies the partition. */
 bool round_was_released_there(const struct round *r, struct note_key key);
+/* Returns `switchedTopics` of BOARD_GROUPS, which the caller owns. */
+json_t *round_list_switched_there(const struct round *r);
 /* Whether clients have moved to the source without a check: it has records of its own, but no group has been
  * released to it. */
 bool round_detect_failover(const struct round *r);

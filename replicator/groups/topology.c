@@ -52,12 +52,12 @@ static void read_logs(struct replicated_topic *topic, const json_t *limits)
 {
     const json_t *source = json_object_get(limits, "source"), *target = json_object_get(limits, "target");
 
-    topic->has_logs = target != NULL;
-    topic->logs[REPLICATOR_TARGET] = (struct log_settings){ json_get_bool(target, "isCompacted"),
-                                                            json_get_int_or(target, "retentionMs", -1) };
-    topic->logs[REPLICATOR_SOURCE] = (struct log_settings){
-        json_get_bool(source ? source : target, "isCompacted"), json_get_int_or(source, "retentionMs", -1)
+    topic->logs[REPLICATOR_TARGET] = (struct log_settings){
+        target != NULL, json_get_bool(target, "isCompacted"), json_get_int_or(target, "retentionMs", -1)
     };
+    topic->logs[REPLICATOR_SOURCE] =
+        (struct log_settings){ source != NULL, json_get_bool(source ? source : target, "isCompacted"),
+                               json_get_int_or(source, "retentionMs", -1) };
 }
 
 static void add_topic(struct topology *t, const json_t *copied, const json_t *limits)

@@ -19,7 +19,7 @@ struct replicated_partition {
 };
 
 struct log_settings {
-    bool is_compacted;
+    bool is_known, is_compacted;
     int64_t retention_ms; /* -1: no limit, or unknown */
 };
 
@@ -27,7 +27,6 @@ struct replicated_topic {
     struct str names[REPLICATOR_SIDES];
     struct uuid ids[REPLICATOR_SIDES]; /* zero: unknown */
     struct log_settings logs[REPLICATOR_SIDES];
-    bool has_logs; /* the topic thread has read them */
     struct replicated_partition *partitions; /* all that the source has */
     int32_t partitions_n;
 };

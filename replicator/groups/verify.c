@@ -22,8 +22,7 @@ static const struct {
                          "check cannot verify that the target has it. The target topic may have been "
                          "recreated, or the opposite replicator's state topic is deleted or hidden." },
     [FAULT_UNSTARTED] = { RISK_MISSING_RECORDS,
-                          "precedes the offset where copying started, so the target lacks it. Only a "
-                          "replicator with --start earliest copies the existing records." },
+                          "precedes the offset where copying started, so this replicator left it out." },
     [FAULT_EXPIRED] = { RISK_MISSING_RECORDS,
                         "is missing at the target, which has already deleted its copy. Raise retention.bytes "
                         "or retention.ms: copies can be larger than their originals." },
@@ -38,7 +37,7 @@ static const struct {
     [FAULT_ORPHAN] = { RISK_FOREIGN_RECORDS, "is from before the source topic was deleted." },
     [FAULT_DUPLICATE] = { RISK_FOREIGN_RECORDS,
                           "came from the source, but not through this replicator, so records can be there "
-                          "twice. Delete any second replicator." },
+                          "twice. Another replicator copies the topic, or did so earlier." },
 };
 
 void verification_done(struct verification *v)
@@ -106,21 +105,24 @@ static void check_unreplicated_topics(struct verifier *v)
 
     for (int32_t i = 0; i < m->topics_n; i++) {
         struct str name = m->topics[i].name;
+        bool is_internal = m->topics[i].is_internal || replicator_topic_is_internal(name);
 
-        if (!name.n || m->topics[i].is_internal || replicator_topic_is_internal(name) ||
-            topology_find(t, name, 0) || !round_checks_topic(r, name) ||
+        if (!name.n || topology_find(t, name, 0) || !round_checks_topic(r, name) ||
             (!has_identical_names &&
              replicator_topic_came_from(name, r->resolver->cluster_ids[REPLICATOR_TARGET])))
             continue;
-        if (replicator_filter_selects(r->settings->topics, name))
+        if (!is_internal && replicator_filter_selects(r->settings->topics, name))
             verify_report(v, VERIFY_FINDING, "Topic %.*s matches the topic filter, but is not replicated. %s",
                           STR_ARG(name),
                           r->settings->spec.detects_topics
                               ? "Exclude it, or use another replicator for it."
                               : "Exclude it, or turn on detectAndCopyNewTopics.");
-        else if (map_get_str(&r->checked_topics, name) || r->settings->cutover_topics)
-            verify_report(v, VERIFY_WARNING,
-                          "The switching clients use topic %.*s, which this replicator does not copy.",
+        else if (map_get_str(&r->checked_topics, name))
+            verify_report(v, r->settings->cutover_groups ? RISK_MISSING_RECORDS : VERIFY_WARNING,
+                          "A switching group has offsets in topic %.*s, which this replicator does not copy.",
+                          STR_ARG(name));
+        else if (!is_internal)
+            verify_report(v, VERIFY_WARNING, "Topic %.*s is not replicated, so its clients cannot switch.",
                           STR_ARG(name));
     }
     if (!t->topics_n)
@@ -153,16 +155,61 @@ static void check_selection(struct verifier *v, const json_t *expressions, bool 
     }
 }
 
-/* Deleting the target topic is no remedy if the source's records came from there. */
-static const char *choose_remedy(const struct verifier *v, const struct directions *d, const struct audit *a)
+static bool has_switched(const struct verifier *v, const struct replicated_topic *topic)
+{
+    return notes_has_switch(&v->round->resolver->own->notes, topic->names[REPLICATOR_SOURCE],
+                            &topic->ids[REPLICATOR_TARGET]);
+}
+
+/* Deleting the target topic is no remedy if clients use it, or if the source's records came from there. */
+static const char *choose_remedy(const struct verifier *v, const struct replicated_partition *p,
+                                 const struct directions *d, const struct audit *a)
 {
     bool has_originals = v->round->settings->spec.is_way_back || a->faults[FAULT_LEFT_OUT] >= 0;
 
     for (size_t i = 0; i < d->reverse_n; i++)
         has_originals |= d->reverse[i].position->open.target_end > 0;
-    return has_originals ? ""
-                         : " If the target topic holds nothing else that you need, delete it, and resolve "
-                           "the resulting problem to copy it again.";
+    if (has_switched(v, p->topic))
+        return " The topic has passed an earlier check, so its producers may have switched.";
+    if (has_originals)
+        return "";
+    return " If no consumer has switched to the target topic, and it holds nothing else that you need, "
+           "delete it, and resolve the resulting problem to copy it again.";
+}
+
+static void check_retention(struct verifier *v, const struct replicated_topic *topic)
+{
+    int64_t source_ms = topic->logs[REPLICATOR_SOURCE].retention_ms;
+    int64_t target_ms = topic->logs[REPLICATOR_TARGET].retention_ms;
+
+    if (topic->logs[REPLICATOR_SOURCE].is_known && target_ms >= 0 && (source_ms < 0 || target_ms < source_ms))
+        verify_report(v, source_ms < 0 ? RISK_MISSING_RECORDS : VERIFY_WARNING,
+                      "The target deletes the records of topic %.*s after %lld ms, but the source keeps them "
+                      "%s. Compare cleanup.policy and retention.ms.",
+                      STR_ARG(topic->names[REPLICATOR_SOURCE]), (long long)target_ms,
+                      source_ms < 0 ? "for ever" : "longer");
+}
+
+/* A way back that has copied a trial's records makes both sides agree, but not right. */
+static err_t check_early_records(struct verifier *v, const struct replicated_partition *p,
+                                 const struct directions *d)
+{
+    if (has_switched(v, p->topic) || !d->forward.position->open.target_end)
+        return ERR_OK;
+    for (size_t i = 0; i < d->reverse_n; i++) {
+        struct span s;
+        err_t e = span_find(d, (int)i + 1, REPLICATOR_TARGET, d->target_start, &s);
+
+        if (e)
+            return e;
+        if (s.length && json_get_bool(((const struct ledger *)d->reverse[i].ctx)->owner, "wayBack"))
+            verify_report(v, RISK_FOREIGN_RECORDS,
+                          "The record at offset %lld of %.*s-%d was written at the target before the topic "
+                          "had passed a check, and the way back has copied it. If it is from a trial, both "
+                          "clusters have that trial's output.",
+                          (long long)s.at[REPLICATOR_TARGET], PARTITION_ARG(p));
+    }
+    return ERR_OK;
 }
 
 static void check_topic(struct verifier *v, const struct replicated_topic *topic, const char *remedy)
@@ -171,6 +218,7 @@ static void check_topic(struct verifier *v, const struct replicated_topic *topic
         topology_describe(v->round->resolver->topology, REPLICATOR_TARGET, topic->names[REPLICATOR_TARGET]);
     struct str name = topic->names[REPLICATOR_SOURCE];
 
+    check_retention(v, topic);
     if (target->partitions_n != topic->partitions_n)
         verify_report(v, RISK_PARTITIONS,
                       "Topic %.*s has %d partitions at the source and %d at the target, so keys would change "
@@ -187,7 +235,7 @@ static void report_faults(struct verifier *v, const struct replicated_partition 
                           const struct directions *d)
 {
     const struct position *position = d->forward.position;
-    const char *remedy = choose_remedy(v, d, a);
+    const char *remedy = choose_remedy(v, p, d, a);
 
     if (a->faults[FAULT_DIFFERENT] >= 0)
         verify_report(v, RISK_MISSING_RECORDS,
@@ -199,6 +247,10 @@ static void report_faults(struct verifier *v, const struct replicated_partition 
         bool is_chosen = i == FAULT_UNSTARTED &&
                          (position->lineage || !p->topic->logs[REPLICATOR_SOURCE].is_compacted);
 
+        /* A group may follow producers that have switched. */
+        is_chosen |= i == FAULT_FOREIGN && a->faults[i] >= position->open.target_end &&
+                     has_switched(v, p->topic) &&
+                     !settings_switches_topic(v->round->settings, p->topic->names[REPLICATOR_SOURCE]);
         if (a->faults[i] >= 0)
             verify_report(v, is_chosen ? VERIFY_WARNING : (int)faults[i].risk,
                           "The record at offset %lld of %.*s-%d at the %s %s%s", (long long)a->faults[i],
@@ -217,14 +269,14 @@ static err_t check_partition(struct verifier *v, const struct replicated_partiti
 
     if (!a || resolver_get_runs(v->round->resolver, p, &runs, NULL) ||
         span_find(d, MAPPING_FORWARD, REPLICATOR_TARGET, d->target_start, &first) ||
-        span_find_forgotten(d, REPLICATOR_TARGET, &forgotten))
+        span_find_forgotten(d, REPLICATOR_TARGET, &forgotten) || check_early_records(v, p, d))
         return why(reterr, ERR_AGAIN, "the runs of %.*s-%d are not available", PARTITION_ARG(p));
     /* The copier reports its problems only once a second. */
     if ((d->forward.position->lost_offsets || d->forward.position->history.tombstones_missed_end) &&
         !v->result.findings_n)
         return why(reterr, ERR_AGAIN, "a loss in %.*s-%d has not been reported yet", PARTITION_ARG(p));
     if (!p->index)
-        check_topic(v, p->topic, choose_remedy(v, d, a));
+        check_topic(v, p->topic, choose_remedy(v, p, d, a));
     if (settings_switches_topic(v->round->settings, p->topic->names[REPLICATOR_SOURCE]))
         audit_judge_keys(a);
     report_faults(v, p, a, d);
@@ -235,6 +287,10 @@ static err_t check_partition(struct verifier *v, const struct replicated_partiti
                       "The target still has records of %.*s-%d that the source has deleted. Only a consumer "
                       "that starts at the beginning reads them.",
                       PARTITION_ARG(p));
+    if (a->skipped)
+        verify_report(v, VERIFY_WARNING,
+                      "The target lacks the record at offset %lld of %.*s-%d, which a resolution skipped.",
+                      (long long)a->last_skipped, PARTITION_ARG(p));
     if (a->has_new_timestamps)
         verify_report(v, VERIFY_WARNING,
                       "Copies in %.*s-%d have new timestamps, because the target topic has LogAppendTime.",

@@ -43,11 +43,8 @@ static const char *choose_remedy(const struct verifier *v, const struct placemen
         return "It has passed no cutover check in the other direction, so its offsets at the source may be "
                "those of a trial. If they are right, name the group with --groups.";
     if (at->is_echo)
-        return "Its offset at the source is only a copy. Commit the right offset at the target, or delete "
-               "the group at the source.";
-    if (at->target == at->resolution.translation.offset)
-        return "Producers have written to both sides, which order their records differently. Let the group "
-               "read to the end at the source.";
+        return at->target < 0 ? "It was deleted there. To restore it, name the group with --groups."
+                              : "If it has already moved, leave it out.";
     if (at->target < 0 && !at->has_consumers)
         return "See the group's problem.";
     return v->round->settings->spec.is_way_back
@@ -59,7 +56,8 @@ static void judge_placement(struct verifier *v, const struct placement *at, cons
 {
     const struct replicated_partition *p = at->partition;
     const int64_t *log = p->sides[REPLICATOR_TARGET].offsets;
-    int64_t foreign = audit_find_foreign(auditor_find(v->auditor, p));
+    const struct audit *audit = auditor_find(v->auditor, p);
+    int64_t foreign = audit_find_foreign(audit);
     long long expected = at->resolution.translation.offset;
     bool is_outside = at->target > log[OFFSET_END] ||
                       (at->target < log[OFFSET_START] && unread->needed != INT64_MAX);
@@ -69,18 +67,29 @@ static void judge_placement(struct verifier *v, const struct placement *at, cons
         verify_report(v, RISK_GROUP_OFFSETS,
                       "Group %.*s has no offset for %.*s-%d at the target, but should have %lld. %s",
                       STR_ARG(group), PARTITION_ARG(p), expected, choose_remedy(v, at));
+    else if (at->release == RELEASE_REWOUND)
+        verify_report(v, RISK_GROUP_OFFSETS,
+                      "Group %.*s had switched, but then lost its offsets at the target. It would repeat "
+                      "what it has read since the switch.",
+                      STR_ARG(group));
+    else if (at->target == expected && unread->is_repeated && !unread->is_expired)
+        verify_report(v, RISK_GROUP_OFFSETS,
+                      "Group %.*s would repeat records of %.*s-%d, because both sides have been written to, "
+                      "and order their records differently. Let it read to the end at the source.",
+                      STR_ARG(group), PARTITION_ARG(p));
     else if (is_outside || unread->needed < at->target || (unread->is_repeated && !unread->is_expired))
         verify_report(v, RISK_GROUP_OFFSETS,
                       "Group %.*s would %s records of %.*s-%d: its offset at the target is %lld, and its "
                       "first unread record is at %lld. %s",
                       STR_ARG(group), is_outside || unread->needed < at->target ? "skip" : "repeat",
                       PARTITION_ARG(p), (long long)at->target, expected, choose_remedy(v, at));
-    else if (unread->is_expired || at->resolution.translation.accuracy == TRANSLATION_UNCOPIED)
+    else if (unread->is_expired || at->resolution.translation.accuracy == TRANSLATION_UNCOPIED ||
+             (at->committed > 0 && at->committed < audit->tombstones_removed_end))
         verify_report(v, RISK_GROUP_OFFSETS,
                       "Group %.*s has not read records of %.*s-%d that the target lacks. Let it catch up at "
                       "the source.",
                       STR_ARG(group), PARTITION_ARG(p));
-    else if (at->has_consumers && !at->is_released)
+    else if (at->has_consumers && !at->release)
         verify_report(v, RISK_GROUP_OFFSETS,
                       "Group %.*s already has consumers at the target, which would take records from the "
                       "switching ones. Stop them.",
@@ -90,6 +99,11 @@ static void judge_placement(struct verifier *v, const struct placement *at, cons
                       "Group %.*s would never read the record at offset %lld of %.*s-%d at the target, which "
                       "this replicator did not write.",
                       STR_ARG(group), (long long)foreign, PARTITION_ARG(p));
+    else if (at->committed > p->sides[REPLICATOR_SOURCE].offsets[OFFSET_END])
+        verify_report(v, VERIFY_WARNING,
+                      "Group %.*s is beyond the end of %.*s-%d at the source. At the target, it continues at "
+                      "the end, whatever its auto.offset.reset.",
+                      STR_ARG(group), PARTITION_ARG(p));
 }
 
 static err_t read_runs(const struct verifier *v, const struct replicated_partition *p, int64_t source,
@@ -141,7 +155,7 @@ static bool lives_at_target(const struct round *r, struct str group, const struc
         return false;
     if (!at->group)
         return has_members || (r->settings->spec.is_way_back && !round_was_released_there(r, key));
-    return notes_is_released(notes, group) && (has_members || !note_explains(notes_find(notes, key), offset));
+    return notes_get_release(notes, group) && (has_members || !note_explains(notes_find(notes, key), offset));
 }
 
 /* Without an offset at the source, the group would start over there. */
@@ -186,9 +200,24 @@ static bool may_switch(const struct settings *s, const struct listed_group *g)
            (!s->cutover_groups || replicator_filter_selects(s->cutover_groups, g->name));
 }
 
-static err_t check_target_groups(struct verifier *v, const struct map *places, struct why *reterr)
+static void check_excluded_group(struct verifier *v, const struct group_offsets *g)
 {
-    const struct group_list *listed = &v->round->lists[REPLICATOR_TARGET];
+    for (size_t i = 0; i < g->n; i++)
+        if (topology_find(v->round->resolver->topology, g->items[i].topic, 0) &&
+            settings_switches_topic(v->round->settings, g->items[i].topic)) {
+            verify_report(v, VERIFY_WARNING,
+                          "Group %.*s reads topic %.*s, but cannot switch: the group filter leaves it out.",
+                          STR_ARG(g->group), STR_ARG(g->items[i].topic));
+            return;
+        }
+}
+
+/* Reads the offsets that the round has not: all of those at the target, or the source's excluded ones. */
+static err_t check_other_groups(struct verifier *v, enum replicator_side side, const struct map *places,
+                                struct why *reterr)
+{
+    const struct group_list *listed = &v->round->lists[side];
+    const struct settings *s = v->round->settings;
     err_t e = ERR_OK;
 
     for (size_t at = 0; !e && at < listed->n;) {
@@ -197,12 +226,16 @@ static err_t check_target_groups(struct verifier *v, const struct map *places, s
         size_t n = 0;
 
         for (; at < listed->n && n < BATCH_GROUPS; at++)
-            if (may_switch(v->round->settings, &listed->items[at]))
+            if (side == REPLICATOR_TARGET ? may_switch(s, &listed->items[at])
+                                          : !replicator_filter_selects(s->groups, listed->items[at].name))
                 batch[n++] = (struct group_offsets){ .group = listed->items[at].name,
                                                      .coordinator = listed->items[at].coordinator };
-        coordinator_fetch_offsets(v->round->resolver->own->session, batch, n, false, &a);
+        coordinator_fetch_offsets(v->round->resolver->topology->sessions[side], batch, n, false, &a);
         for (size_t i = 0; !e && i < n; i++)
-            e = check_target_group(v, &batch[i], places, reterr);
+            if (side == REPLICATOR_TARGET)
+                e = check_target_group(v, &batch[i], places, reterr);
+            else
+                check_excluded_group(v, &batch[i]);
     }
     return e;
 }
@@ -246,7 +279,9 @@ err_t verify_groups(struct verifier *v, struct why *reterr)
     }
     check_unsynchronized_groups(v);
     if (!e)
-        e = check_target_groups(v, &places, reterr);
+        e = check_other_groups(v, REPLICATOR_TARGET, &places, reterr);
+    if (!e && !v->round->settings->cutover_groups)
+        e = check_other_groups(v, REPLICATOR_SOURCE, NULL, reterr);
     map_done(&places);
     return e;
 }

@@ -12,7 +12,8 @@
  *                 `maxMessageBytes` is 0. `blocks` and `finish` are those of api/replicator/handover.h, and
  *                 `previews` has the `finish` of each source topic. `closed` has the first partition of each
  *                 source topic that is blocked at the target, or whose creation is withheld.
- *   BOARD_GROUPS  {problems, groups, cutover, origins, ownRecords: {<source topic>: {id, found}}}
+ *   BOARD_GROUPS  {problems, groups, cutover, origins, ownRecords: {<source topic>: {id, found}},
+ *                 switchedTopics: {<source topic>: true}}: those whose records a way back need not withhold
  *
  *   limits  {maxMessageBytes, minInSyncReplicas, source: log, target: log}; `source` only if it is readable
  *   log     {isCompacted, isAppendTime, retentionMs, tombstoneMs}; `retentionMs` is -1 without a limit

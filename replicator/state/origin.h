@@ -3,7 +3,7 @@
  * An application can publish a copy again with its headers, and the original's topic can have been recreated.
  * Only the runs of the opposite replicator can decide, so the copier asks the thread that reads them:
  *
- *   BOARD_COPY    origins: {<key>: {topic, partition, lineage, offset, isTransactional, ageMs}}
+ *   BOARD_COPY    origins: {<key>: {topic, partition, lineage, offset, isTransactional, ageMs, endOffset}}
  *   BOARD_GROUPS  origins: {<key>: {isLoop, until, isCertain}}
  *
  * An answer holds for the same producer's records from `offset` to before `until`. All producers without

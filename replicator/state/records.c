@@ -94,7 +94,8 @@ void position_encode_header(const struct position *p, struct buf *out)
     const struct position_history *h = &p->history;
     const int64_t numbers[] = { h->earlier_end,     h->first_copy,    h->intruded.from,
                                 h->intruded.to,     h->left_out.from, h->left_out.to,
-                                h->skipped_offsets, h->caught_up_ms,  h->tombstones_missed_end };
+                                h->skipped_offsets, h->caught_up_ms,  h->tombstones_missed_end,
+                                h->compacted_end };
     OWNED_BUF value = { 0 };
 
     buf_put(&value, h->earlier_topic_id.b, sizeof(h->earlier_topic_id.b));
@@ -111,7 +112,8 @@ err_t position_decode_record(const struct kf_record *record, struct position *re
     struct position_history *h = &ret->history;
     int64_t *numbers[] = { &h->earlier_end,     &h->first_copy,    &h->intruded.from,
                            &h->intruded.to,     &h->left_out.from, &h->left_out.to,
-                           &h->skipped_offsets, &h->caught_up_ms,  &h->tombstones_missed_end };
+                           &h->skipped_offsets, &h->caught_up_ms,  &h->tombstones_missed_end,
+                           &h->compacted_end };
     struct cursor in = record->headers;
     struct kf_record_header header;
 

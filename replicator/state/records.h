@@ -11,7 +11,7 @@
  * A key starts with the format version (1) and its kind. The owner and the baseline are JSON:
  *
  *   owner     {generation, sourceClusterId, prefix, slot}: the prefix of the target's topics is "" or
- *             "<alias>.", and the slot is the suffix of the transactional id
+ *             "<alias>.", and the slot is the suffix of the transactional id; also `wayBack`, if it is true
  *   baseline  {included, excluded}: the topic filter, once all that it selected at first has a position */
 #ifndef KLAMM_REPLICATOR_STATE_RECORDS_H
 #define KLAMM_REPLICATOR_STATE_RECORDS_H
@@ -45,6 +45,7 @@ struct position_history {
     int64_t skipped_offsets;       /* by resolutions in this lineage */
     int64_t caught_up_ms;          /* wall clock; all that the source had at that time has been read */
     int64_t tombstones_missed_end; /* the source may have removed unread tombstones before it; 0: no */
+    int64_t compacted_end;         /* only the target was compacted when it had the copies before this */
 };
 
 struct position {

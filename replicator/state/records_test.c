@@ -69,9 +69,9 @@ static void version_1_has_a_fixed_encoding(void **state)
 
 static void the_history_is_an_optional_header(void **state)
 {
-    static const char fixed[] = "\2h\62\7\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\2\4\6\10\12\14\16\20\22";
+    static const char fixed[] = "\2h\64\7\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\2\4\6\10\12\14\16\20\22\24";
     struct position position = { .open = chunk_begin(10, 20),
-                                 .history = { { { 7 } }, 1, 2, { 3, 4 }, { 5, 6 }, 7, 8, 9 } }, read;
+                                 .history = { { { 7 } }, 1, 2, { 3, 4 }, { 5, 6 }, 7, 8, 9, 10 } }, read;
     struct kf_record record = { .timestamp = 1000 };
     OWNED_BUF value = { 0 };
     OWNED_BUF header = { 0 };

@@ -245,7 +245,8 @@ static bool create_topics(struct topic_table *t, struct synced_topic *const *top
 {
     OWNED_ARENA a = { 0 };
     struct batch b = { .table = t, .arena = &a };
-    const struct description *sources = t->settings->spec.copies_configs
+    /* A way back changes no settings, but a topic that it restores must keep its records. */
+    const struct description *sources = t->settings->spec.copies_configs || t->settings->spec.is_way_back
                                             ? describe_topics(t, REPLICATOR_SOURCE, topics, n, NULL, &a)
                                             : check_existence(t, topics, n, &a);
 

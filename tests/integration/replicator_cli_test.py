@@ -118,7 +118,8 @@ def check_way_back(k, sides):
         output = expect(k, 0, f"create back {options} --topic-names identical --no-wait")
         flow = query(k, "describe", "back")["replicationInfoList"][0]
         topics = flow["topicReplication"]
-        assert ("using --way-back on" in output) == has_notice and flow["keepSourceCompression"], output
+        assert ("creating a way back" in output) == has_notice and flow["keepSourceCompression"], output
+        assert flow.get("copyEarlyRecords", False) == has_notice, flow
         assert (flow.get("wayBack"), topics["copyTopicConfigurations"],
                 topics["copyAccessControlListsForTopics"]) == expected, options
         expect(k, 0, "delete back")

@@ -11,6 +11,7 @@ def a_republished_record_is_copied_once():
     with run_move() as (old, new, forward, back):
         expected = write(old, "t", make_records(10))
         copies = forward.wait_for_copy("t")
+        check(forward, "READY")
         expected += write(new, "t", copies[:2])
         with Writer(new, transactional=True) as writer:
             expected += writer.write("t", copies[2:4])
@@ -55,11 +56,33 @@ def a_way_back_does_not_return_copies_that_it_cannot_trace():
             forward.wait_for_copy("t")
         new.delete_topic(f"__klamm_replicator_{forward.spec['id']}")
         expected += write(new, "t", make_records(1, 10))
-        with Replicator(new, old, IDENTICAL, WAY_BACK) as back:
+        with Replicator(new, old, IDENTICAL, WAY_BACK, {"copyEarlyRecords": True}) as back:
             assert "delete it" not in str(check(back, "FAILED", "cannot verify"))
             wait_for_records(old, "t", expected)
 
 
+@long
+def a_second_move_copies_what_the_first_one_returned():
+    for keeps_state in (True, False):
+        with run_move() as (old, new, forward, back):
+            expected = write(old, "t", make_records(5))
+            commit(old, "g", "t", 1)
+            check(forward, "READY")
+            expected += write(new, "t", make_records(5, 5))
+            consume(new, "g", "t", 7)
+            check(back, "READY")
+            for replicator in (forward, back):
+                replicator.stop()
+                if not keeps_state:
+                    replicator.target.delete_topic(f"__klamm_replicator_{replicator.spec['id']}")
+            new.delete_topic("t")
+            with Replicator(old, new, IDENTICAL, ENHANCED) as again:
+                check(again, "READY")
+                wait_for_records(new, "t", expected)
+                assert consume(new, "g", "t", 1) == [8]
+
+
 if __name__ == "__main__":
     run([a_republished_record_is_copied_once, a_failback_restores_a_recreated_topic,
-         a_way_back_does_not_return_copies_that_it_cannot_trace], together=3)
+         a_way_back_does_not_return_copies_that_it_cannot_trace,
+         a_second_move_copies_what_the_first_one_returned], together=4)

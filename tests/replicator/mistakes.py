@@ -33,6 +33,7 @@ class Move:
         self.offsets = {f"{self.topic}-{name}": {} for name in "ab"}  # of the real consumers, at their cluster
         self.consumed = {group: set() for group in self.offsets}
         self.kept, self.deleted = [], set()  # the old cluster's own records, and the values that it has deleted
+        self.early = set()
         self.forward = self.back = None
         self.config = self.random.choice([{}, {"retention.ms": "-1"}, {"message.timestamp.type": "LogAppendTime"}])
         self.acls = self.random.choice([set(), {Acl(self.topic, "shop", "Allow", "All")}])
@@ -57,6 +58,7 @@ class Move:
         site.wait_until_stable([self.topic])
         if site is self.old:
             self.kept += [(r.partition, r.offset, r.value) for r in records]
+        return {r.value for r in records}
 
     def read_from(self, site, offsets):
         return [r for r in read(site, self.topic) if r.offset >= offsets.get(r.partition, 0)]
@@ -87,7 +89,8 @@ class Move:
             [{}, {"retention.ms": 3_600_000}, {"cleanup.policy": "compact"}]))
 
     def start_producer_early(self):
-        self.produce(self.new, self.random.choice([(), (("__mskmr", f"{self.old.id}:{self.topic}".encode()),)]))
+        origin = ("__mskmr", f"{self.old.id}:{self.topic}".encode())
+        self.early |= self.produce(self.new, self.random.choice([(), (origin,)]))
 
     def try_a_consumer(self):
         group = self.pick_group()
@@ -210,10 +213,14 @@ class Move:
         if self.random.random() < 0.7:
             # Even a way back that is asked to copy settings must leave those of the old cluster's topics alone.
             self.story.append("way_back")
-            self.back = self.start_replicator(self.new, self.old, self.random.choice([WAY_BACK, {"wayBack": True}]))
+            self.back = self.start_replicator(self.new, self.old, self.random.choice([WAY_BACK, {"wayBack": True}]),
+                                              {"copyEarlyRecords": self.random.random() < 0.3})
         self.make_mistakes()
         assert all(self.read_offsets(self.old, group) == offsets for group, offsets in self.offsets.items())
-        if not self.is_ready(self.forward):
+        is_ready = self.is_ready(self.forward)
+        if not is_ready and self.back and not self.back.spec["copyEarlyRecords"]:
+            assert not self.early & {r.value for r in read(self.old, self.topic)}, "early records were copied back"
+        if not is_ready:
             self.check_old_cluster()
             self.apply_remedies()
             assert self.is_ready(self.forward), self.verdict

@@ -2,7 +2,7 @@
 import contextlib
 
 from by_hand import IDENTICAL, Replicator
-from cutover_test import ask_cutover, run_sites, wait_for_phase
+from cutover_test import OWN_CONFIGURATIONS, ask_cutover, run_sites, wait_for_phase
 from harness import long, run, until
 from site_groups import (
     ENHANCED,
@@ -15,8 +15,9 @@ from site_groups import (
     wait_for_offset,
     wait_for_round,
 )
-from site_records import Record, Stream, make_records, read, write
+from site_records import Record, Stream, Writer, make_records, read, write
 from sites import Site
+from topic_admin import read_overrides
 
 
 def check(replicator, phase, *words, **options):
@@ -181,6 +182,87 @@ def returns_to_a_topic_with_log_append_time():
         assert check(back, "READY", "new timestamps", full=True)["recordsCompared"] == 20
 
 
+@long
+def a_way_back_withholds_the_records_of_a_trial():
+    with run_move() as (old, new, forward, back):
+        write(old, "t", make_records(10))
+        forward.wait_for_copy("t")
+        write(new, "t", make_records(1, 10))
+        problem = back.wait_for_problem("TopicSyncError.ChangeWithheld", topic="t", partition=0)
+        back.update(ask_cutover())
+        back.wait_for(lambda status: status.get("cutover", {}).get("stuck"), "the check is stuck")
+        check(forward, "FAILED", "was not written by this replicator")
+        assert len(read(old, "t")) == 10
+        back.resolve(problem)
+        back.wait_for_copy("t")
+        check(forward, "FAILED", "the way back has copied it")
+
+
+@long
+def a_way_back_restores_a_topic_with_its_settings():
+    with run_move() as (old, _, forward, back):
+        write(old, old.create_topic("table", config={"cleanup.policy": "compact"}), make_records(10))
+        back.wait_for(lambda status: status["totals"]["loopRecords"] == 10, "the copies are left out")
+        check(forward, "READY")
+        old.delete_topic("table")
+        for code in ("TopicSyncError.ChangeWithheld", "ReplicationError.TargetTopicRecreated"):
+            back.resolve(back.wait_for_problem(code, topic="table"))
+        back.wait_for_copy("table")
+        assert read_overrides(old, "table")["cleanup.policy"] == "compact"
+        old.configure_topic("table", {"cleanup.policy": "delete"})
+        check(back, "FAILED", "keeps them for ever")
+
+
+@long
+def names_the_clients_that_it_does_not_cover():
+    filters = {"topicReplication": {"topicsToReplicate": ["t"]},
+               "consumerGroupReplication": {"consumerGroupsToReplicate": ["g"]}}
+    with run_sites() as (source, target), Replicator(source, target, IDENTICAL, filters) as replicator:
+        write(source, "t", make_records(10))
+        source.create_topic("other")
+        for group, topic in (("g", "t"), ("g", source.create_topic("__own")), ("forgotten", "t")):
+            commit(source, group, topic, 0)
+        check(replicator, "FAILED", "offsets in topic __own", groups=["g"])
+        check(replicator, "READY", "Group forgotten reads topic t", "Topic other is not replicated")
+        consume(target, "g", "t", 5)
+        wait_for_round(replicator)
+        target.delete_topic("t")
+        replicator.resolve(replicator.wait_for_problem("ReplicationError.TargetTopicRecreated"))
+        replicator.wait_for_no_problem()
+        check(replicator, "FAILED", "Group g had switched")
+
+
+@long
+def finds_what_only_the_target_has_compacted():
+    eager = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0, "segment.ms": 1, "delete.retention.ms": 1}
+    with run_sites(properties={"log.cleaner.backoff.ms": 50}) as (source, target):
+        source.create_topic("table", config={"cleanup.policy": "compact"})
+        for topic in ("t", "table"):
+            target.create_topic(topic, config=eager)
+            write(source, topic, [*make_records(300), Record(b"key-299", None), *make_records(300, 300)])
+        commit(source, "g", "table", 300)
+        with Replicator(source, target, IDENTICAL, OWN_CONFIGURATIONS) as replicator:
+            for topic in ("t", "table"):
+                until(lambda t=topic: write(source, t, [Record(b"%d" % source.query_offset(t), b"")]) and
+                      len(keys := [r.key for r in read(target, t)]) > 500 and b"key-299" not in keys, 30, "compaction")
+            target.configure_topic("t", {"cleanup.policy": "delete"})
+            check(replicator, "FAILED", "offset 299 of t-0", "Group g has not read records of table-0")
+
+
+@long
+def copies_in_open_transactions_are_not_foreign():
+    with run_sites() as (source, target), Replicator(source, target, IDENTICAL) as replicator, \
+            Stream(source, source.create_topic("busy", 50), 50) as stream:
+        commit(source, "g", "busy", 0)
+        stream.wait_for_progress(replicator)
+        for _ in range(10):
+            check(replicator, "READY", groups=["g"], full=True)
+        with Writer(target, transactional=True) as early:
+            early.write("t", make_records(1))
+            replicator.update(ask_cutover(100, topics=["t"]))
+            wait_for_phase(replicator, "VERIFYING", "t-0 has an open transaction at offset 0 at the target")
+
+
 if __name__ == "__main__":
     run([
         finds_one_foreign_record_far_from_the_samples,
@@ -192,4 +274,9 @@ if __name__ == "__main__":
         clients_move_one_at_a_time_and_back,
         a_trial_does_not_move_a_group_at_the_old_cluster,
         returns_to_a_topic_with_log_append_time,
+        a_way_back_withholds_the_records_of_a_trial,
+        a_way_back_restores_a_topic_with_its_settings,
+        names_the_clients_that_it_does_not_cover,
+        finds_what_only_the_target_has_compacted,
+        copies_in_open_transactions_are_not_foreign,
     ], together=4)

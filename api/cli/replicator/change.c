@@ -168,6 +168,15 @@ static int await_deletion(struct cli *c, const char *arn, int64_t deadline_ms)
     return code == CLI_NOT_FOUND ? CLI_OK : code;
 }
 
+static void warn_of_lag(struct cli *c, const char *arn)
+{
+    json_auto_t *status = cli_try_get(c, "/klamm/v1/replicators/%s/status", arn);
+
+    if (json_integer_value(cli_at(status, "totals.messageLag")) > 0)
+        cli_fail(CLI_OK, "warning: %s offsets have not been copied, and a new replicator cannot resume here",
+                 cli_text(status, "totals.messageLag"));
+}
+
 int cli_replicator_delete(struct cli *c)
 {
     const char *version = args_get(c->args, "current-version"), *arn, *role;
@@ -187,6 +196,7 @@ int cli_replicator_delete(struct cli *c)
     role = cli_text(description, "serviceExecutionRoleArn");
     path = rest_path(REPLICATORS_PATH "/%s", arn);
     target = rest_query(path, "currentVersion", version);
+    warn_of_lag(c, arn);
     code = cli_call(c, "DELETE", target, NULL, &answer);
     if (!code && waits)
         code = await_deletion(c, arn, deadline_ms);

@@ -9,7 +9,7 @@
 #include "common/clock.h"
 #include "common/json.h"
 
-enum { QUIET_S_MAX = 3600, END_MS = 60000, REPEAT_MS = 5000 };
+enum { QUIET_S_MAX = 3600, END_MS = 60000, REPEAT_MS = 5000, STUCK_MS = 20000 };
 
 struct cutover {
     struct cli *cli;
@@ -21,6 +21,7 @@ struct cutover {
     json_t *status; /* the latest fresh one that has this check, or NULL */
     char *phase, *message;
     int64_t printed_ms;
+    int64_t moving_ms; /* when the check was last not stuck */
 };
 
 static volatile sig_atomic_t is_interrupted;
@@ -138,7 +139,9 @@ static int await_verdict(struct cutover *k)
 
         if (code || is_in_phase(k, "READY"))
             return code ? code : check_release(k);
-        if (is_in_phase(k, "FAILED"))
+        if (!k->moving_ms || !json_is_true(cli_at(k->status, "cutover.stuck")))
+            k->moving_ms = clock_mono_ms();
+        if (is_in_phase(k, "FAILED") || clock_mono_ms() - k->moving_ms >= STUCK_MS)
             return CLI_REFUSED;
         if (is_interrupted || clock_mono_ms() >= k->deadline_ms)
             return CLI_TIMEOUT;

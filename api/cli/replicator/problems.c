@@ -47,7 +47,8 @@ static const char *const losses[PROBLEM_KINDS] = {
     [PROBLEM_SOURCE_TOPIC_RECREATED] = "the old topic's uncopied records stay missing at the target",
     [PROBLEM_SOURCE_TRUNCATED] =
         "the clusters differ, because the target keeps records that the source has lost",
-    [PROBLEM_TARGET_TOPIC_RECREATED] = "records that are not copied again stay missing at the target",
+    [PROBLEM_TARGET_TOPIC_RECREATED] =
+        "records that are not copied again stay missing at the target, and deleted ones return there",
     [PROBLEM_RECORD_TOO_LARGE] = ONE_RECORD,
     [PROBLEM_RECORD_REJECTED] = ONE_RECORD,
     [PROBLEM_SOURCE_BATCH_UNREADABLE] = "the records of this batch never reach the target",
@@ -55,7 +56,7 @@ static const char *const losses[PROBLEM_KINDS] = {
     [PROBLEM_TOMBSTONES_MISSED] = "keys that were deleted at the source can stay at the target",
     [PROBLEM_SOURCE_TOPIC_DELETED] = "the deleted topic's uncopied records stay missing at the target",
     [PROBLEM_CHANGE_WITHHELD] =
-        "the change is applied at the target, where it can delete records, move keys or lock out clients",
+        "the change is applied at the target, and can add or delete records, move keys or lock out clients",
 };
 
 static const char *find_text(const char *const texts[PROBLEM_KINDS], const char *code)

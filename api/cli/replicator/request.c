@@ -243,8 +243,9 @@ static bool detect_way_back(struct cli *c, const json_t *source, const json_t *t
         if (!has_identical_names(lookup_flow(other)) || json_object_get(lookup_flow(other), "wayBack"))
             continue;
         cli_fail(CLI_OK,
-                 "using --way-back on, because %s copies in the opposite direction: the target's topics, "
-                 "configurations and ACLs change only on request; for a second site, specify --way-back off",
+                 "creating a way back, because %s copies in the opposite direction: the target's topics, "
+                 "configurations and ACLs change only on request; --way-back on also withholds the records "
+                 "of trials, and --way-back off suits a second site",
                  cli_text(one, "replicatorName"));
         return true;
     }
@@ -270,6 +271,9 @@ static int add_way_back(struct cli *c, const json_t *clusters, json_t *flow)
     if (!has_identical_names(flow))
         return cli_fail(CLI_USAGE, "--way-back on requires --topic-names identical");
     json_object_set_new(flow, "wayBack", json_true());
+    /* A script for two active sites runs no cutover check, and its records must keep flowing. */
+    if (!args_get(c->args, "way-back"))
+        json_object_set_new(flow, "copyEarlyRecords", json_true());
     if (!args_get(c->args, "copy-configs"))
         json_object_set_new(topics, "copyTopicConfigurations", json_false());
     if (!args_get(c->args, "copy-acls"))

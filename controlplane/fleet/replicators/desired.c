@@ -60,7 +60,8 @@ static err_t add_session(struct builder *b, json_t *side, struct why *reterr)
 static json_t *build_settings(const struct replicator *r)
 {
     static const char *const members[] = { "targetCompressionType", "topicReplication",
-                                           "consumerGroupReplication", "keepSourceCompression", "wayBack" };
+                                           "consumerGroupReplication", "keepSourceCompression", "wayBack",
+                                           "copyEarlyRecords" };
     json_t *spec = json_pack("{s:s, s:s, s:o}", "id", r->owner.id, "name", r->owner.name, "resolutions",
                              json_deep_copy(r->resolutions));
 

@@ -93,7 +93,8 @@ MEMBERS(kafka_TopicReplication, VALUE("copyAccessControlListsForTopics"), VALUE(
 MEMBERS(kafka_ReplicationInfo, OBJECT("consumerGroupReplication", kafka_ConsumerGroupReplication),
     VALUE("sourceKafkaClusterArn"), VALUE("sourceKafkaClusterId"), VALUE("targetCompressionType"),
     VALUE("targetKafkaClusterArn"), VALUE("targetKafkaClusterId"),
-    OBJECT("topicReplication", kafka_TopicReplication), VALUE("keepSourceCompression"), VALUE("wayBack"),);
+    OBJECT("topicReplication", kafka_TopicReplication), VALUE("keepSourceCompression"), VALUE("wayBack"),
+    VALUE("copyEarlyRecords"),);
 MEMBERS(kafka_ReplicatorFirehose, VALUE("enabled"), VALUE("deliveryStream"),);
 MEMBERS(kafka_ReplicatorS3, VALUE("enabled"), VALUE("bucket"), VALUE("prefix"),);
 MEMBERS(kafka_ReplicatorLogDelivery, OBJECT("cloudWatchLogs", kafka_CloudWatchLogs),
