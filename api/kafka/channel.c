@@ -22,7 +22,8 @@
 #include "common/threads/streams.h"
 #include "common/tls/tls.h"
 
-enum { READ_STEP = 64 * 1024, CONNECT_MS = 10000, TRUST_CHECK_MS = 1000, TRANSFER_PAUSE_MS = 5000 };
+enum { READ_STEP = 64 * 1024, CONNECT_MS = 10000, TRUST_CHECK_MS = 1000 };
+enum { TRANSFER_PAUSE_MS = 5000, TRANSFER_CHECK_MS = 1000 };
 
 struct call {
     struct list node;
@@ -30,6 +31,7 @@ struct call {
     int16_t version;
     int32_t correlation_id;
     int64_t deadline_ms; /* 0: none */
+    int64_t timeout_ms;
     kf_done_fn done;     /* NULL: cancelled */
     void *ctx;
 };
@@ -164,14 +166,15 @@ static bool dial_next_address(struct kf_channel *c)
     return true;
 }
 
-/* The kernel sends from its buffer long after a write, so only it knows. A retransmission is no progress. */
-static bool is_transferring(const struct kf_channel *c)
+/* The kernel sends from its buffer long after a write, so only it knows. A retransmission is no progress. A
+ * node answers in order, so a call gets its whole timeout after the previous response. */
+static bool is_transferring(const struct kf_channel *c, const struct call *call)
 {
     struct tcp_info info;
     socklen_t n = sizeof(info);
 
     return !getsockopt(c->watch.fd, IPPROTO_TCP, TCP_INFO, &info, &n) &&
-           (info.tcpi_last_data_recv < TRANSFER_PAUSE_MS ||
+           (info.tcpi_last_data_recv < call->timeout_ms ||
             (info.tcpi_last_data_sent < TRANSFER_PAUSE_MS && info.tcpi_last_ack_recv < TRANSFER_PAUSE_MS));
 }
 
@@ -184,9 +187,10 @@ static bool extend_deadlines(struct kf_channel *c)
         if (!call->deadline_ms || call->deadline_ms > now_ms)
             continue;
         if (!c->o.awaits_transfers ||
-            (call->api != kf_api(KF_API_FETCH) && call->api != kf_api(KF_API_PRODUCE)) || !is_transferring(c))
+            (call->api != kf_api(KF_API_FETCH) && call->api != kf_api(KF_API_PRODUCE)) ||
+            !is_transferring(c, call))
             return false;
-        call->deadline_ms = now_ms + TRANSFER_PAUSE_MS;
+        call->deadline_ms = now_ms + TRANSFER_CHECK_MS;
     }
     arm(c);
     return true;
@@ -317,6 +321,7 @@ static err_t queue(struct kf_channel *c, const struct kf_call *call, int16_t ver
                            .version = version,
                            .correlation_id = c->next_correlation_id++,
                            .deadline_ms = call->timeout_ms ? loop_now_ms(c->o.loop) + call->timeout_ms : 0,
+                           .timeout_ms = call->timeout_ms,
                            .done = call->done,
                            .ctx = call->ctx };
     c->next_correlation_id &= INT32_MAX;

@@ -145,7 +145,6 @@ struct partition {
     struct buf answers; /* struct origin_answer */
     int64_t withheld_since_ms; /* a way back has stopped before its first record; 0: no */
     bool is_approved;          /* that record may be copied */
-    bool is_target_unready;    /* the target's trouble comes from its metadata, not from a request */
     struct list inputs, ready_node;
 
     struct list outputs, writing_node;

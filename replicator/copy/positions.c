@@ -152,11 +152,9 @@ static void check_target(struct copier *c, struct partition *p)
         /* A new topic appears within moments, and an outage is not worth polling for. */
         c->clusters[TARGET].is_outdated |= !trouble_has_lasted(c, &p->troubles[TARGET], PATIENCE_MS);
         trouble_note(c, &p->troubles[TARGET], reason);
-    } else if ((p->is_target_unready || (!p->outputs_n && list_empty(&p->inputs))) &&
-               !partition_is_suspect(p)) {
+    } else if (!p->outputs_n && list_empty(&p->inputs) && !partition_is_suspect(p)) {
         trouble_clear(&p->troubles[TARGET]);
     }
-    p->is_target_unready = reason != NULL && !p->outputs_n;
 }
 
 static void sweep_partition(struct copier *c, struct partition *p)
