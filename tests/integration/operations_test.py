@@ -664,7 +664,10 @@ def brokers_serve_with_the_least_and_the_largest_numbers_that_are_accepted() -> 
             check_speed(max(spent) < 500, f"{name}: an idle broker used {max(spent)} ms of CPU in a second")
         assert len(records.produce(c.bootstrap, "t", 6, range(300))) == 300
         logs = [path.read_text() for path in c.parts.dir.glob("agents/*/processes/*/controller-*/log.txt")]
-        assert len(logs) == 3 and not any("request_refused" in log for log in logs), "a restart probe exceeded a limit"
+        # A broker that stops can abandon its last heartbeat, which is logged as the same event.
+        refused = [line for log in logs for line in log.splitlines()
+                   if "request_refused" in line and "the sender closed the connection" not in line]
+        assert len(logs) == 3 and not refused, f"a restart probe exceeded a limit: {refused}"
 
 
 TESTS = [
