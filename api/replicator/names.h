@@ -8,6 +8,8 @@
 /* Followed by the replicator's id. The transactional ids continue with "-0" to "-7". */
 #define REPLICATOR_STATE_TOPIC_PREFIX "__klamm_replicator_"
 #define REPLICATOR_TRANSACTIONAL_ID_PREFIX "klamm-replicator-"
+/* `klamm dev` tests its cluster with this topic. It has no clients, so a way back leaves it out. */
+#define DEV_PROBE_TOPIC "klamm-dev"
 /* With identical names, each copy gains this header, with the value "<Kafka cluster id>:<topic>". */
 #define REPLICATOR_ORIGIN_HEADER "__mskmr"
 

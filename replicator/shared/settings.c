@@ -21,9 +21,12 @@ static err_t derive_side(struct settings *s, enum replicator_side side, struct w
 static err_t derive_all(struct settings *s, struct why *reterr)
 {
     const struct replicator_spec *spec = &s->spec;
+    json_auto_t *excluded = spec->topics_excluded ? json_deep_copy(spec->topics_excluded) : json_array();
     struct why reason;
 
-    if (replicator_filter_new(spec->topics_included, spec->topics_excluded, &s->topics, &reason))
+    if (spec->is_way_back)
+        json_array_append_new(excluded, json_string(DEV_PROBE_TOPIC));
+    if (replicator_filter_new(spec->topics_included, excluded, &s->topics, &reason))
         return why(reterr, ERR_INVALID, "topicReplication: %s", reason.text);
     if (replicator_filter_new(spec->groups_included, spec->groups_excluded, &s->groups, &reason))
         return why(reterr, ERR_INVALID, "consumerGroupReplication: %s", reason.text);

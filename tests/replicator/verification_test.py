@@ -179,6 +179,7 @@ def returns_to_a_topic_with_log_append_time():
         write(old, "t", make_records(10))
         check(forward, "READY")
         write(new, "t", make_records(10, 10))
+        write(new, new.create_topic("klamm-dev"), make_records(1))
         assert check(back, "READY", "new timestamps", full=True)["recordsCompared"] == 20
 
 

@@ -7,11 +7,12 @@
 #include "api/kafka/batch.h"
 #include "api/kafka/client.h"
 #include "api/kafka/msg/metadata.h"
+#include "api/replicator/names.h"
 #include "common/clock.h"
 
 enum { CALL_MS = 10000, RECORD_MS = 60000, RETRY_MS = 10, VALUE_MAX = 256, UNPACKED_MAX = 1 << 20 };
 
-static const char topic[] = "klamm-dev";
+static const char topic[] = DEV_PROBE_TOPIC;
 
 struct attempt {
     const char *value;
