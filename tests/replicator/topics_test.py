@@ -327,6 +327,7 @@ def a_way_back_creates_topics_only_after_approval():
             problem = wait_for_withheld(replicator, "create the topic with 1 partition.")
             assert not target.count_partitions("orders")
             replicator.resolve(problem)
+            replicator.resolve(replicator.wait_for_problem(problem["code"], partition=0))
             replicator.wait_for_copy("orders")
             replicator.wait_for_no_problem()
 

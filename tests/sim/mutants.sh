@@ -388,7 +388,7 @@ mutant copy-trusts-later-batches replicator_sim 100 $copy/produce.c \
 mutant copy-keeps-a-repeated-epoch replicator_sim 1000 $copy/transaction.c 's/^    if (is_end_repeated)/    if (false)/'
 mutant copy-hides-a-loss replicator_sim 100 $copy/build.c 's/if (in->is_loss)/if (false)/'
 mutant copy-has-one-transactional-id replicator_sim 100 $copy/recovery.c 's/(t->slot + 1) % TRANSACTIONAL_IDS/t->slot/'
-mutant copy-keeps-a-skipped-epoch replicator_sim 790/2000 $copy/positions.c '/the skipped offsets can have/d'
+mutant copy-keeps-a-skipped-epoch replicator_sim 205/2000 $copy/positions.c '/the skipped offsets can have/d'
 
 wait
 found=0
