@@ -141,7 +141,8 @@ def records_of_any_size_pass() -> None:
     values = [rng.randbytes(n) for n in (0, 1, 100, 16384, 16385, 900000, *[300000] * 20)]
     with TlsCluster() as c:
         c.topic("t", replicas=[[1]])
-        assert not write(c.client(), values)
+        # Without idempotence, the retries after a starved broker's session has expired can repeat or reorder records.
+        assert not write({**c.client(), "enable.idempotence": True}, values)
         assert read(c.client(), len(values)) == values
 
 
