@@ -154,7 +154,6 @@ static void publish_status(struct replicator *r)
         board_wake(r->board);
     r->edition = copier_edition(r->copier);
     status = status_compose(&r->history, r->board, r->config_error);
-    json_object_del(status, "origins");
     e = status_write(r->status_path, status);
     json_decref(status);
     if (e && e != r->status_error)

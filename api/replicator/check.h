@@ -13,7 +13,7 @@
 
 /* The `check` of a finding that says that some or all steps did not run. */
 #define REPLICATOR_CHECK_INCOMPLETE "incomplete"
-/* Of the roles that `klamm replicator create` makes. */
+/* The IAM path of the roles that `klamm replicator create` makes. */
 #define REPLICATOR_ROLE_PATH "/klamm-replicator/"
 
 enum { REPLICATOR_CHECK_SECONDS_MAX = 25 }; /* less than the timeout of a REST call */

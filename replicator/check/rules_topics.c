@@ -22,19 +22,12 @@ static const char *predict_setting(const struct facts *f, const struct seen_topi
     return get_setting(t, f->spec->copies_configs ? REPLICATOR_SOURCE : REPLICATOR_TARGET, name);
 }
 
-static int64_t parse_limit(const char *text)
-{
-    int64_t limit;
-
-    return config_parse_int64(text, &limit) && limit >= 0 ? limit : INT64_MAX;
-}
-
 int64_t rules_predict_limit(const struct facts *f, const struct seen_topic *t, const char *name)
 {
     const char *present = get_setting(t, REPLICATOR_TARGET, name);
 
     /* A running replicator has copied what it will, and an operator may have raised the limit since. */
-    return parse_limit(f->spec->expects_state && *present ? present : predict_setting(f, t, name));
+    return config_parse_limit(f->spec->expects_state && *present ? present : predict_setting(f, t, name));
 }
 
 bool rules_predict_codec(const struct facts *f, const struct seen_topic *t, enum kf_codec *ret)
@@ -64,7 +57,7 @@ static void judge_differences(const struct facts *f, const struct seen_topic *t,
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         const char *source = get_setting(t, REPLICATOR_SOURCE, names[i]);
         const char *target = get_setting(t, REPLICATOR_TARGET, names[i]);
-        bool keeps_less = i ? parse_limit(target) < parse_limit(source)
+        bool keeps_less = i ? config_parse_limit(target) < config_parse_limit(source)
                             : config_list_has(target, "delete") > config_list_has(source, "delete") ||
                                   config_list_has(target, "compact") > config_list_has(source, "compact");
 
@@ -132,7 +125,8 @@ static bool is_notable(const struct topic_setting *s)
 {
     if (strcmp(s->name, "message.timestamp.type") == 0)
         return strcmp(s->value, "CreateTime") != 0;
-    return s->is_override || (strcmp(s->name, "min.insync.replicas") == 0 && parse_limit(s->value) > 2);
+    return s->is_override ||
+           (strcmp(s->name, "min.insync.replicas") == 0 && config_parse_limit(s->value) > 2);
 }
 
 static void judge_uncopied(const struct facts *f, const struct seen_topic *t, json_t *out)
@@ -199,8 +193,9 @@ static void judge_growth(const struct facts *f, const struct seen_topic *t, doub
     int64_t limit = rules_predict_limit(f, t, "retention.bytes");
     bool is_limited = limit < INT64_MAX && config_list_has(predict_setting(f, t, "cleanup.policy"), "delete");
     /* A full partition exceeds its limit at the source too, by up to a segment. */
-    bool keeps_less = (double)limit * SAMPLE_TOLERANCE <
-                      growth * (double)parse_limit(get_setting(t, REPLICATOR_SOURCE, "retention.bytes"));
+    bool keeps_less =
+        (double)limit * SAMPLE_TOLERANCE <
+        growth * (double)config_parse_limit(get_setting(t, REPLICATOR_SOURCE, "retention.bytes"));
     const char *advice = f->spec->keeps_codec ? "" : ", or use --compression source";
 
     if (is_limited && keeps_less && f->spec->starts_at_earliest && !f->spec->is_way_back &&

@@ -123,8 +123,7 @@ static bool decides_what_is_kept(const char *name)
     return false;
 }
 
-/* A negative limit is no limit. */
-static int64_t parse_limit(const char *text)
+int64_t config_parse_limit(const char *text)
 {
     int64_t limit;
 
@@ -141,7 +140,7 @@ static bool target_keeps_less(const struct pair *p)
     if (!p->target.value || !decides_what_is_kept(p->source.name))
         return false;
     if (!is_policy(p->source.name))
-        return parse_limit(p->target.value) < parse_limit(p->source.value);
+        return config_parse_limit(p->target.value) < config_parse_limit(p->source.value);
     /* A topic that was deliberately made compacted would lose its old keys if it changed to deletion. */
     return adds_policy(p, "delete") || (adds_policy(p, "compact") && !p->target.is_override);
 }
@@ -221,7 +220,7 @@ bool config_is_risky(const struct config_context *x, const struct topic_setting 
         return true; /* one of the values is unknown */
     if (is_policy(change->name))
         return adds_policy(&p, "delete") || adds_policy(&p, "compact");
-    return parse_limit(p.target.value) < parse_limit(p.source.value);
+    return config_parse_limit(p.target.value) < config_parse_limit(p.source.value);
 }
 
 struct topic_config config_plan_creation(const struct config_context *x, const struct topic_config *source,

@@ -54,6 +54,9 @@ void topic_config_add(struct topic_config *c, struct topic_setting setting, stru
 const char *topic_config_find(const struct topic_config *c, const char *name);
 const char *topic_config_find_override(const struct topic_config *c, const char *name);
 
+/* Returns INT64_MAX for a negative or invalid limit. */
+int64_t config_parse_limit(const char *text);
+
 /* How often config_plan_changes must be called for each topic. */
 int64_t config_choose_interval_ms(bool has_identical_names);
 
