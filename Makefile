@@ -48,7 +48,7 @@ PROGRAMS := $(foreach p,broker:klamm-broker controlplane:klammd agent:klamm-agen
 LONGEST  := $(addprefix $B/,controlplane/fleet/sim_test controlplane/rest/dry_test broker/log/dir/log_dir_future_test controlplane/store/store_fault_test)
 TESTS    := $(LONGEST) $(filter-out $(LONGEST),$(TEST_SRC:%.c=$B/%))
 
-.PHONY: FORCE all docs help run programs terraform install package test check slow soak list-suites suites sanitized sanitized-programs optimized thread-sanitized released unit lint clean deps fuzz fuzz-targets sim sims sim-mutant unit-mutant
+.PHONY: FORCE all docs help run programs terraform install package images test check slow soak list-suites suites sanitized sanitized-programs optimized thread-sanitized released unit lint clean deps fuzz fuzz-targets sim sims sim-mutant unit-mutant
 # Objects stay: make would count those of tests and tools as intermediate.
 .PRECIOUS: $B/%.o
 all: $(PROGRAMS) $(TESTS)
@@ -279,6 +279,9 @@ package: ## build Debian packages into build/packages; VERSION= replaces the ver
 	@scripts/deps.sh package
 	@$(MAKE) --no-print-directory -j$$(nproc) MODE=$(INSTALL_MODE) programs
 	@scripts/package.sh $(INSTALL_MODE) build/packages $(VERSION)
+
+images: ## build the container images klamm and klamm-broker with Docker or Podman; ENGINE= BASE_IMAGE=
+	@deploy/images/build.sh
 
 # Each target installs packages first, so the build and the suites run in a second make.
 test: ## install missing packages, build, and run the quick suites; SUITES= UNIT_TESTS=broker/log/%

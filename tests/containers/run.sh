@@ -1,0 +1,21 @@
+#!/bin/sh
+# Tests the container images. Each file runs in its own sandbox (sandbox.sh), which has no network.
+#
+#   tests/containers/run.sh                 builds the images with `make images`, and runs every *_test.py
+#   tests/containers/run.sh FILE [TEST...]  builds them from the programs of $KLAMM_BUILD, which is quicker
+set -eu
+cd "$(dirname "$0")"
+python=$(../integration/venv.sh)
+export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=../integration
+PATH=$(../lib/conda_tools.sh docker-compose=5.5.1):$PATH
+
+if [ $# -gt 0 ]; then
+    ./images.sh
+    exec ./sandbox.sh "$python" "$@"
+fi
+./images.sh --compile
+status=0
+for file in *_test.py; do
+    ./sandbox.sh "$python" "$file" || status=1
+done
+exit $status
