@@ -1,5 +1,5 @@
 # Compiles klamm's programs into /programs, for the other images to copy. The context is the source tree.
-ARG BASE_IMAGE=docker.io/library/debian:12-slim
+ARG BASE_IMAGE=debian:12-slim
 
 FROM ${BASE_IMAGE} AS build
 WORKDIR /source
