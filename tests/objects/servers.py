@@ -4,13 +4,11 @@
         ...  # use proxy.endpoint, server.bucket and server.credentials_file
 
 The first use of each server installs it from conda-forge into build/tools, which needs micromamba."""
-import fcntl
 import hashlib
 import hmac
 import http.client
 import os
 import re
-import shutil
 import socket
 import ssl
 import subprocess
@@ -25,7 +23,8 @@ from typing import Literal, Self
 from urllib.parse import quote
 from xml.etree import ElementTree
 
-TOOLS = Path(__file__).resolve().parents[2] / "build/tools"
+ROOT = Path(__file__).resolve().parents[2]
+TOOLS = ROOT / "build/tools"
 MINIO = "minio-server=2025.01.20.14.49.07"
 SEAWEEDFS = "seaweedfs=4.18"
 HOST = "127.0.0.1"
@@ -105,23 +104,10 @@ def sign_request(server: Server, method: str, path: str, query: str, body: bytes
 
 
 def install_program(package: str, program: str) -> Path:
-    prefix = TOOLS / package.replace("=", "-")
-    marker = prefix / "installed"
-    TOOLS.mkdir(parents=True, exist_ok=True)
-    with (TOOLS / "conda.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not marker.exists():
-            if not shutil.which("micromamba"):
-                raise ServerError(f"micromamba is needed to install {package}. Install it as its manual describes "
-                                  "(it is a single program, also packaged by conda-forge), and put it on PATH.")
-            shutil.rmtree(prefix, ignore_errors=True)
-            done = subprocess.run(["micromamba", "create", "--yes", "--quiet", "--root-prefix", TOOLS / "conda",
-                                   "--prefix", prefix, "--override-channels", "--channel", "conda-forge", package],
-                                  check=False, capture_output=True, text=True)
-            if done.returncode != 0:
-                raise ServerError(f"cannot install {package}:\n{done.stdout}{done.stderr}")
-            marker.touch()
-    return prefix / "bin" / program
+    done = subprocess.run([ROOT / "tests/lib/conda_tools.sh", package], check=False, capture_output=True, text=True)
+    if done.returncode != 0:
+        raise ServerError(f"cannot install {package}:\n{done.stderr}")
+    return Path(done.stdout.strip()) / program
 
 
 def find_free_ports(count: int) -> list[int]:
