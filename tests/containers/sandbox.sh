@@ -4,6 +4,7 @@
 # Everything that the command started ends with it. Needs root.
 #
 #   tests/containers/sandbox.sh [--online] COMMAND...
+#   tests/containers/sandbox.sh --join STATE COMMAND...   in the running sandbox whose $KLAMM_SANDBOX is STATE
 #
 # --online keeps the machine's network, for builds that install packages. Pass `--network host` to Podman then.
 set -eu
@@ -30,9 +31,14 @@ create_cgroups() {
     done <"$state/hierarchies"
 }
 
+join_cgroups() { # STATE
+    while read -r child; do echo $$ >"$child/cgroup.procs"; done <"$1/cgroups"
+}
+
 clean_up() {
     while read -r child; do
         for _ in $(seq 100); do # the kernel needs a moment to end the processes
+            # shellcheck disable=SC2038 # xargs reads process IDs, not file names
             find "$child" -name cgroup.procs -exec cat {} + | xargs -r kill -KILL 2>/dev/null || true
             find "$child" -depth -type d -exec rmdir {} + 2>/dev/null && break
             sleep 0.1
@@ -81,7 +87,8 @@ END
 
 case ${1:-} in
 --enter) # STATE ONLINE COMMAND...
-    while read -r child; do echo $$ >"$child/cgroup.procs"; done <"$2/cgroups"
+    join_cgroups "$2"
+    echo $$ >"$2/pid"
     shift
     [ -n "$2" ] || network=--net
     exec unshare --cgroup --mount ${network:+"$network"} --uts --ipc --pid --fork --kill-child --mount-proc \
@@ -97,6 +104,14 @@ case ${1:-} in
         echo nameserver 127.0.0.1 >/etc/resolv.conf
     fi
     KLAMM_SANDBOX=$state exec catatonit -- "$@"
+    ;;
+--join)
+    state=$2
+    shift 2
+    pid=$(cat "$state/pid" 2>/dev/null) || { echo "sandbox.sh: the sandbox $state has ended" >&2 && exit 1; }
+    join_cgroups "$state"
+    exec nsenter --target "$pid" --cgroup --mount --net --uts --ipc --pid="/proc/$pid/ns/pid_for_children" \
+        env --chdir "$PWD" KLAMM_SANDBOX="$state" "$@"
     ;;
 --online) online=1 && shift ;;
 esac
