@@ -6,12 +6,24 @@
 
 #include "common/net.h"
 
+#define NET_DEBIAN_CA_FILE "/etc/ssl/certs/ca-certificates.crt"
+
 /* For CURLOPT_SOCKOPTFUNCTION. Keeps the kernel from delivering a request after libcurl has given it up. */
 static inline int net_prepare_curl_socket(void *ctx, curl_socket_t fd, curlsocktype purpose)
 {
     (void)ctx, (void)purpose;
     net_set_reset_on_close(fd, true);
     return CURL_SOCKOPT_OK;
+}
+
+/* Makes every new connection read the CA file. Older versions of libcurl always do. */
+static inline void net_disable_curl_ca_cache(CURL *easy)
+{
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
+    curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+#else
+    (void)easy;
+#endif
 }
 
 /* For CURLOPT_XFERINFOFUNCTION. Aborts the transfer once the atomic_bool at `stop` (NULL: none) is set. */

@@ -1,6 +1,7 @@
 #include "common/net_curl.h"
 
 #include <stdarg.h>
+#include <unistd.h>
 
 #include "tests/lib/test.h"
 
@@ -43,7 +44,7 @@ static void defaults_are_strict(void **state)
     assert_int_equal(watch_option(CURLOPT_SSLVERSION, defaults).number, CURL_SSLVERSION_TLSv1_2);
     assert_int_equal(watch_option(CURLOPT_NOSIGNAL, defaults).number, 1);
     assert_true(watch_option(CURLOPT_PROXY, defaults).was_set);
-    assert_false(watch_option(CURLOPT_CAPATH, defaults).was_set);
+    assert_int_equal(watch_option(CURLOPT_CAPATH, defaults).was_set, access(NET_DEBIAN_CA_FILE, F_OK) != 0);
     assert_false(watch_option(CURLOPT_SOCKOPTFUNCTION, defaults).was_set);
 }
 

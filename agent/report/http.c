@@ -113,7 +113,7 @@ static void set_up(CURL *h, const struct http_call *c, const char *body, struct 
         curl_easy_setopt(h, CURLOPT_SSL_VERIFYPEER, 0L);
         curl_easy_setopt(h, CURLOPT_SSL_VERIFYHOST, 0L);
     } else {
-        curl_easy_setopt(h, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* a CA rotation changes the file */
+        net_disable_curl_ca_cache(h); /* a CA rotation changes the file */
         curl_easy_setopt(h, CURLOPT_SSL_CTX_FUNCTION, on_tls);
     }
     curl_easy_setopt(h, CURLOPT_POSTFIELDS, body);

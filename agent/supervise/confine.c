@@ -2,6 +2,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
 #include <linux/capability.h>
 #include <linux/landlock.h>
 #include <stdlib.h>
@@ -14,9 +16,10 @@
 #include "common/fs.h"
 #include "common/mem.h"
 
-/* Debian 12's kernel headers end at ABI 2, so later additions are defined here. */
+/* The headers of Linux 5.15 end at ABI 1, so later additions are defined here. */
 enum { ABI_TRUNCATE = 3, ABI_IOCTL = 5, ABI_SCOPES = 6 };
-enum { ACCESS_TRUNCATE = 1 << 14, ACCESS_IOCTL = 1 << 15, SCOPE_ABSTRACT_SOCKETS = 1, SCOPE_SIGNALS = 2 };
+enum { ACCESS_REFER = 1 << 13, ACCESS_TRUNCATE = 1 << 14, ACCESS_IOCTL = 1 << 15 };
+enum { SCOPE_ABSTRACT_SOCKETS = 1, SCOPE_SIGNALS = 2 };
 
 struct ruleset_attributes {
     uint64_t files, network, scopes;
@@ -29,7 +32,7 @@ enum {
     WRITE = READ | LANDLOCK_ACCESS_FS_WRITE_FILE | ACCESS_TRUNCATE,
     /* No symbolic links, devices, FIFOs or sockets, and no execution. */
     STORE = LIST | WRITE | LANDLOCK_ACCESS_FS_REMOVE_DIR | LANDLOCK_ACCESS_FS_REMOVE_FILE |
-            LANDLOCK_ACCESS_FS_MAKE_DIR | LANDLOCK_ACCESS_FS_MAKE_REG | LANDLOCK_ACCESS_FS_REFER,
+            LANDLOCK_ACCESS_FS_MAKE_DIR | LANDLOCK_ACCESS_FS_MAKE_REG | ACCESS_REFER,
 };
 
 struct rule {
@@ -57,9 +60,12 @@ static const struct rule system_rules[] = {
     { "/etc/ssl/certs", LIST },
     { "/etc/ssl/openssl.cnf", READ },
     { "/etc/ssl/fipsmodule.cnf", READ },
+    { "/etc/ca-certificates", READ },
     { "/etc/crypto-policies", READ },
     { "/etc/pki/ca-trust", READ },
     { "/etc/pki/tls/openssl.cnf", READ },
+    { "/etc/pki/tls/openssl.d", LIST },
+    { "/var/lib/ca-certificates", READ },
     { "/usr/share/ca-certificates", READ },
     { "/usr/share/crypto-policies", READ },
     { "/usr/local/share/ca-certificates", READ },
@@ -87,7 +93,7 @@ int confinement_probe_landlock(void)
 
 static uint64_t get_handled_access(int abi)
 {
-    return (2 * LANDLOCK_ACCESS_FS_REFER - 1) | (abi >= ABI_TRUNCATE ? ACCESS_TRUNCATE : 0) |
+    return (2 * ACCESS_REFER - 1) | (abi >= ABI_TRUNCATE ? ACCESS_TRUNCATE : 0) |
            (abi >= ABI_IOCTL ? ACCESS_IOCTL : 0);
 }
 
@@ -122,6 +128,16 @@ static err_t allow_variable(const struct confinement *c, const char *name, struc
     return e;
 }
 
+/* The archive of `make dist` has libraries in lib/klamm, next to the programs' directory. */
+static err_t allow_bundled_libraries(const struct confinement *c, const char *program, struct why *reterr)
+{
+    char resolved[PATH_MAX];
+    OWNED_MEM char *path =
+        realpath(program, resolved) ? mem_printf("%s/../lib/klamm", dirname(resolved)) : NULL;
+
+    return path ? allow_path(c, path, READ, reterr) : ERR_OK;
+}
+
 static err_t build_ruleset(struct confinement *c, const char *program, struct why *reterr)
 {
     static const char *const variables[] = { "LD_LIBRARY_PATH", "LD_PRELOAD", "OPENSSL_CONF" };
@@ -139,6 +155,8 @@ static err_t build_ruleset(struct confinement *c, const char *program, struct wh
         close(fd);
     if (!e)
         e = allow_path(c, program, RUN, reterr);
+    if (!e)
+        e = allow_bundled_libraries(c, program, reterr);
     for (size_t i = 0; i < ARRAY_LEN(system_rules) && !e; i++)
         e = allow_path(c, system_rules[i].path, system_rules[i].access, reterr);
     for (size_t i = 0; i < ARRAY_LEN(variables) && !e; i++)

@@ -7,7 +7,13 @@
 #include <string.h>
 #include <xxhash.h>
 #if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
+#define XXH_DISPATCH_DISABLE_REPLACE
 #include <xxh_x86dispatch.h> /* selects the widest vector instructions at run time */
+/* Some builds of the library have the header but not its functions, such as Debian's static one. */
+#pragma weak XXH3_128bits_withSeed_dispatch
+#define HASH_128 (XXH3_128bits_withSeed_dispatch ? XXH3_128bits_withSeed_dispatch : XXH3_128bits_withSeed)
+#else
+#define HASH_128 XXH3_128bits_withSeed
 #endif
 
 #include "common/endian.h"
@@ -19,7 +25,7 @@ static XXH128_canonical_t compute_checksum(const struct section_id *id, const ui
     uint64_t seed = XXH3_64bits_withSeed(id->object_key, strlen(id->object_key), id->number);
     XXH128_canonical_t sum;
 
-    XXH128_canonicalFromHash(&sum, XXH3_128bits_withSeed(p, n, seed));
+    XXH128_canonicalFromHash(&sum, HASH_128(p, n, seed));
     return sum;
 }
 

@@ -29,6 +29,7 @@ struct etcd {
     struct curl_slist *headers, *quorum_headers;
     struct buf response;
     char reason[CURL_ERROR_SIZE];
+    int64_t date_ms;
     _Atomic int64_t activity_ms;
     struct { /* of etcd_stream_endpoint */
         err_t (*take)(void *ctx, const json_t *result, struct why *reterr);
@@ -232,6 +233,7 @@ static CURLcode perform_request(struct etcd *e, const char *endpoint, const char
     curl_easy_setopt(e->curl, CURLOPT_URL, url);
     curl_easy_setopt(e->curl, CURLOPT_POSTFIELDS, text);
     curl_easy_setopt(e->curl, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
+    etcd_capture_date(e->curl, &e->date_ms);
     code = curl_easy_perform(e->curl);
     atomic_store(&e->activity_ms, clock_mono_ms());
     return code;
@@ -355,16 +357,27 @@ err_t etcd_stream_endpoint(struct etcd *e, unsigned endpoint, const char *path,
     return result == ERR_TIMEOUT ? ERR_UNREACHABLE : result;
 }
 
-int64_t etcd_read_date_ms(void *curl)
+static size_t receive_date(char *p, size_t size, size_t n, void *date_ms)
 {
-    struct curl_header *date = NULL;
-    time_t s =
-        curl_easy_header(curl, "Date", 0, CURLH_HEADER, -1, &date) ? -1 : curl_getdate(date->value, NULL);
+    static const char name[] = "Date:";
 
-    return s > 0 ? (int64_t)s * 1000 : 0;
+    if (size * n > strlen(name) && strncasecmp(p, name, strlen(name)) == 0) {
+        OWNED_MEM char *line = mem_strndup(p, size * n);
+        time_t s = curl_getdate(line + strlen(name), NULL);
+
+        *(int64_t *)date_ms = s > 0 ? (int64_t)s * 1000 : 0;
+    }
+    return size * n;
+}
+
+void etcd_capture_date(void *curl, int64_t *date_ms)
+{
+    *date_ms = 0;
+    curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, receive_date);
+    curl_easy_setopt(curl, CURLOPT_HEADERDATA, date_ms);
 }
 
 int64_t etcd_get_date_ms(const struct etcd *e)
 {
-    return etcd_read_date_ms(e->curl);
+    return e->date_ms;
 }

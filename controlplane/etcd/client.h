@@ -62,8 +62,8 @@ err_t etcd_stream_endpoint(struct etcd *e, unsigned endpoint, const char *path,
                            struct why *reterr);
 /* The endpoint's wall clock in its last response, to the second; 0: unknown. */
 int64_t etcd_get_date_ms(const struct etcd *e);
-/* The same for any libcurl handle. */
-int64_t etcd_read_date_ms(void *curl);
+/* The same for any libcurl handle: call it before each transfer, which then sets `date_ms`. */
+void etcd_capture_date(void *curl, int64_t *date_ms);
 
 /* Reads a 64-bit member, which the gateway writes as a string and omits if it is 0. */
 int64_t etcd_get_number(const json_t *o, const char *member);

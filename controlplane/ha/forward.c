@@ -1,6 +1,7 @@
 #include "controlplane/ha/forward.h"
 
 #include <curl/curl.h>
+#include <string.h>
 #include <strings.h>
 
 #include "common/invariant.h"
@@ -25,7 +26,7 @@ struct forward {
     struct forward_options options;
     CURL *curl;
     struct curl_slist *headers;
-    struct buf response;
+    struct buf response_head, response;
     char reason[CURL_ERROR_SIZE];
 };
 
@@ -91,7 +92,7 @@ static void list_headers(struct forward *w)
     add_header(w, ORIGIN_HEADER, sealed);
 }
 
-static size_t receive_body(char *p, size_t size, size_t n, void *ctx)
+static size_t receive_bytes(char *p, size_t size, size_t n, void *ctx)
 {
     struct buf *b = ctx;
 
@@ -138,8 +139,10 @@ struct forward *forward_start(struct forwarder *f, struct http_request *r, const
     curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     curl_easy_setopt(h, CURLOPT_MAXAGE_CONN, (long)IDLE_S);
     curl_easy_setopt(h, CURLOPT_TIMEOUT, 2L * HTTP_TIMEOUT_S);
-    curl_easy_setopt(h, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* a CA rotation changes the file */
-    curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, receive_body);
+    net_disable_curl_ca_cache(h); /* a CA rotation changes the file */
+    curl_easy_setopt(h, CURLOPT_HEADERFUNCTION, receive_bytes);
+    curl_easy_setopt(h, CURLOPT_HEADERDATA, &w->response_head);
+    curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, receive_bytes);
     curl_easy_setopt(h, CURLOPT_WRITEDATA, &w->response);
     curl_easy_setopt(h, CURLOPT_ERRORBUFFER, w->reason);
     MUST(curl_multi_add_handle(f->multi, h) == CURLM_OK);
@@ -154,6 +157,7 @@ enum forward_outcome forward_cancel(struct forward *w)
     curl_multi_remove_handle(w->forwarder->multi, w->curl);
     curl_easy_cleanup(w->curl);
     curl_slist_free_all(w->headers);
+    buf_done(&w->response_head);
     buf_done(&w->response);
     mem_free(w);
     return sent ? FORWARD_UNKNOWN : FORWARD_UNPROCESSED;
@@ -161,11 +165,16 @@ enum forward_outcome forward_cancel(struct forward *w)
 
 static void relay_response(struct forward *w, long status)
 {
-    struct curl_header *header = NULL;
+    OWNED_MEM char *head = mem_strdup(buf_text(&w->response_head));
+    char *rest = head, *value;
 
-    while ((header = curl_easy_nextheader(w->curl, CURLH_HEADER, -1, header)))
-        if (!is_hop_header(header->name))
-            http_answer_header(w->request, header->name, header->value);
+    (void)strsep(&rest, "\n"); /* the status line */
+    while ((value = strsep(&rest, "\r\n"))) {
+        const char *name = strsep(&value, ":");
+
+        if (value && !is_hop_header(name))
+            http_answer_header(w->request, name, value + strspn(value, " \t"));
+    }
     http_relay(w->request, (int)status, buf_slice(&w->response));
 }
 

@@ -17,6 +17,7 @@ struct surveyor {
     CURL *curl;
     json_t *failing; /* by name: since when, by the monotonic clock */
     json_t *clocks;  /* by name: the clock of each klammd that agreed with this one when it last responded */
+    int64_t date_ms; /* from the last response */
 };
 
 /* A wrong clock, on either side, must show as such and not as an invalid certificate. */
@@ -35,14 +36,14 @@ struct surveyor *surveyor_new(const struct config *config, const atomic_bool *st
     CURL *h = curl_easy_init();
 
     INVARIANT(h);
-    *s = (struct surveyor){ config, etcd_new(&config->etcd), h, json_object(), json_object() };
+    *s = (struct surveyor){ config, etcd_new(&config->etcd), h, json_object(), json_object(), 0 };
     etcd_stop_on(s->etcd, stop);
     MUST(net_set_curl_options(curl_easy_setopt, h, (struct net_curl_options){ .ca_file = ca_file }));
     curl_easy_setopt(h, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, (long)etcd_get_probe_ms(&config->etcd));
     curl_easy_setopt(h, CURLOPT_MAXCONNECTS, 2L * CONTROL_MEMBERS_MAX);
     curl_easy_setopt(h, CURLOPT_MAXLIFETIME_CONN, (long)CONNECTION_S);
-    curl_easy_setopt(h, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* a CA rotation changes the file */
+    net_disable_curl_ca_cache(h); /* a CA rotation changes the file */
     curl_easy_setopt(h, CURLOPT_SSL_CTX_FUNCTION, ignore_validity);
     curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, net_check_curl_stop);
     curl_easy_setopt(h, CURLOPT_XFERINFODATA, stop);
@@ -74,6 +75,7 @@ static bool call_listener(struct surveyor *s, const char *base_url)
 
     curl_easy_setopt(s->curl, CURLOPT_URL, url);
     curl_easy_setopt(s->curl, CURLOPT_WRITEFUNCTION, discard_body);
+    etcd_capture_date(s->curl, &s->date_ms);
     return curl_easy_perform(s->curl) == CURLE_OK;
 }
 
@@ -102,7 +104,7 @@ static void call_peers(struct surveyor *s, const struct control *c, struct surve
         if (strcmp(m->name, s->config->etcd.name) == 0)
             continue;
         responds = m->lease && call_listener(s, m->rest_url);
-        note_clock(s, m->name, responds ? etcd_read_date_ms(s->curl) : 0, &to->clocks);
+        note_clock(s, m->name, responds ? s->date_ms : 0, &to->clocks);
         if (!m->lease || (responds && call_listener(s, m->agents_url)))
             continue;
         json_object_set_new(failing, m->name, json_integer(since_ms));
