@@ -3,6 +3,8 @@
  *   klamm-broker server.properties [--override name=value]...
  *   klamm-broker format ...              (broker/format_cmd.h)
  *   klamm-broker check-config FILE...    (broker/check_cmd.h)
+ *   klamm-broker health|await-start ...  (broker/tools/health.h)
+ *   klamm-broker topics|api-versions|cluster-id ...   (broker/tools/commands.h)
  *   klamm-broker random-uuid
  *   klamm-broker --version */
 #include <stdio.h>
@@ -14,6 +16,8 @@
 #include "broker/format_cmd.h"
 #include "broker/net/host_name.h"
 #include "broker/node.h"
+#include "broker/tools/commands.h"
+#include "broker/tools/health.h"
 #include "common/fs.h"
 #include "common/log.h"
 #include "common/uuid.h"
@@ -29,6 +33,8 @@ static int usage(FILE *to)
           "                    [--restore STORE_ID[/POINT] --restore-brokers ID[:RACK],...\n"
           "                     [--restore-topics NAME,...] [--restore-partial]]\n"
           "       klamm-broker check-config FILE...\n"
+          "       klamm-broker health|await-start server.properties [--override name=value]...\n"
+          "       klamm-broker topics|api-versions|cluster-id --bootstrap-server HOST:PORT ...\n"
           "       klamm-broker random-uuid\n"
           "       klamm-broker --version\n",
           to);
@@ -66,7 +72,24 @@ static void raise_file_limit(void)
         log_event(LOG_WARN, "file_limit_not_raised", "wanted=%llu", (unsigned long long)l.rlim_max);
 }
 
-static int run(int argc, char **argv)
+static void set_log_level(void)
+{
+    const char *name = getenv("KLAMM_LOG_LEVEL");
+
+    if (!name || !*name)
+        return;
+    for (enum log_level level = LOG_DEBUG; level <= LOG_ERROR; level++) {
+        if (strcasecmp(name, log_level_name(level)) == 0) {
+            log_level_set(level);
+            return;
+        }
+    }
+    log_event(LOG_WARN, "log_level_unknown", "level=%.32s reason=\"must be DEBUG, INFO, WARN or ERROR\"",
+              name);
+}
+
+/* Runs the node, or else `probe`, which does not need the node's secrets. */
+static int run(int argc, char **argv, int (*probe)(const struct config *))
 {
     OWNED(config) c = NULL;
     struct properties *p = NULL;
@@ -74,6 +97,8 @@ static int run(int argc, char **argv)
     err_t e;
 
     (void)log_format_from_environment();
+    if (!probe)
+        set_log_level();
     e = properties_read(argv[0], &p, &reason);
 
     if (!e && !apply_overrides(p, argc - 1, argv + 1)) {
@@ -81,12 +106,14 @@ static int run(int argc, char **argv)
         return usage(stderr);
     }
     if (!e)
-        e = config_load(p, warn, &c, &reason);
+        e = probe ? config_load_for_format(p, &c, &reason) : config_load(p, warn, &c, &reason);
     if (e) {
         properties_free(p);
         fprintf(stderr, "klamm-broker: %s\n", reason.text);
         return 1;
     }
+    if (probe)
+        return probe(c);
     host_name_advertise(c);
     raise_file_limit();
     return broker_run(c);
@@ -113,5 +140,15 @@ int main(int argc, char **argv)
         return format_cmd(argc - 1, argv + 1);
     if (strcmp(argv[1], "check-config") == 0)
         return argc > 2 ? check_cmd(argc - 2, argv + 2) : usage(stderr);
-    return argv[1][0] == '-' ? usage(stderr) : run(argc - 1, argv + 1);
+    if (strcmp(argv[1], "health") == 0)
+        return argc > 2 ? run(argc - 2, argv + 2, tool_check_health) : usage(stderr);
+    if (strcmp(argv[1], "await-start") == 0)
+        return argc > 2 ? run(argc - 2, argv + 2, tool_await_start) : usage(stderr);
+    if (strcmp(argv[1], "topics") == 0)
+        return tool_run_topics(argc - 1, argv + 1);
+    if (strcmp(argv[1], "api-versions") == 0)
+        return tool_run_api_versions(argc - 1, argv + 1);
+    if (strcmp(argv[1], "cluster-id") == 0)
+        return tool_run_cluster_id(argc - 1, argv + 1);
+    return argv[1][0] == '-' ? usage(stderr) : run(argc - 1, argv + 1, NULL);
 }

@@ -103,6 +103,16 @@ struct kf_client *kf_client_free(struct kf_client *c)
     return NULL;
 }
 
+void kf_client_set_timeout(struct kf_client *c, int64_t timeout_ms)
+{
+    c->timeout_ms = timeout_ms;
+}
+
+const struct kf_api_versions_response *kf_client_get_api_versions(const struct kf_client *c)
+{
+    return kf_channel_node(c->channel);
+}
+
 bool kf_client_is_open(struct kf_client *c)
 {
     return !loop_turn(c->loop, 0) && !c->down;

@@ -9,6 +9,7 @@
 #include "api/kafka/security.h"
 #include "common/mem.h"
 
+struct kf_api_versions_response;
 struct kf_client;
 
 /* Dials and asks for ApiVersions within `timeout_ms`, which also bounds every later call. If it is at least
@@ -23,6 +24,10 @@ err_t kf_client_new_secure(const char *host, uint16_t port, const struct kf_secu
 struct kf_client *kf_client_free(struct kf_client *c);
 DEFINE_OWNED(kf_client)
 
+/* Replaces the timeout for later calls. */
+void kf_client_set_timeout(struct kf_client *c, int64_t timeout_ms);
+/* Lives as long as the client. */
+const struct kf_api_versions_response *kf_client_get_api_versions(const struct kf_client *c);
 /* False if the node has closed the connection since the last call. */
 bool kf_client_is_open(struct kf_client *c);
 /* The newest version of the API that both sides support; -1 if there is none. */
