@@ -9,6 +9,17 @@ python=$(../integration/venv.sh)
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=../integration
 PATH=$(../lib/conda_tools.sh docker-compose=5.5.1):$PATH
 
+fetch_testcontainers() {
+    directory=$(cd ../.. && pwd)/build/testcontainers
+    ../integration/venv.sh "$PWD/testcontainers-requirements.txt" "$directory/venv" >/dev/null
+    cmp -s testcontainers-java/pom.xml "$directory/jars/pom.xml" && return
+    rm -rf "$directory/jars"
+    mvn -B -q -f testcontainers-java/pom.xml -DoutputDirectory="$directory/jars" \
+        org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies
+    cp testcontainers-java/pom.xml "$directory/jars"
+}
+
+case ${1:-} in "" | *testcontainers_test.py) fetch_testcontainers ;; esac
 if [ $# -gt 0 ]; then
     ./images.sh
     exec ./sandbox.sh "$python" "$@"
