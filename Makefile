@@ -11,13 +11,17 @@ V    ?= 0
 SAY   = $(if $(filter 0,$(V)),true,echo)
 B    ?= build/$(MODE)
 CC   ?= gcc
-PKG  := libevent libevent_openssl libevent_pthreads libcurl jansson yaml-0.1 sqlite3 openssl liblz4 libzstd zlib libxxhash \
-        libcbor expat
 
+# Warnings are errors in the gate, and with the gate's compiler, for which the code is known to have none.
+ifndef WERROR
+WERROR := $(if $(shell $(CC) --version 2>/dev/null | grep '(Debian 12[.].*)'),1,0)
+endif
 WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith \
-        -Wundef -Wvla -Wformat=2 -Wmissing-format-attribute -Wcast-qual -Wwrite-strings -Werror
+        -Wundef -Wvla -Wformat=2 -Wmissing-format-attribute -Wcast-qual -Wwrite-strings \
+        $(if $(filter 0,$(WERROR)),,-Werror)
+COMPAT := $(shell pkg-config --exists 'jansson < 2.14' 2>/dev/null && echo -include common/json_compat.h)
 CFLAGS.debug := -O1 -DKLAMM_EAGER_CHECKS
-CFLAGS.rel   := -O2 -D_FORTIFY_SOURCE=2 -fno-plt
+CFLAGS.rel   := -O2 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fno-plt
 # These warnings have false positives below -O1.
 WITHOUT_FLOW_WARNINGS := -Wno-maybe-uninitialized -Wno-format-truncation
 # -Og and -g1 compile faster, and the sanitizers need only line numbers.
@@ -25,7 +29,7 @@ CFLAGS.asan  := -Og -g1 -DKLAMM_EAGER_CHECKS -fsanitize=address,undefined -fno-s
                 -fno-omit-frame-pointer $(WITHOUT_FLOW_WARNINGS)
 CFLAGS.tsan  := -O1 -fsanitize=thread
 KLAMM_CFLAGS  = -std=gnu17 -g -D_GNU_SOURCE -I. -pthread -fno-strict-aliasing -fstack-protector-strong \
-                $(WARN) $(CFLAGS.$(MODE)) $(CFLAGS)
+                $(WARN) $(COMPAT) $(CFLAGS.$(MODE)) $(CFLAGS)
 KLAMM_LDLIBS  = -levent -levent_openssl -levent_pthreads -lcurl -ljansson -lyaml -lsqlite3 -lssl -lcrypto \
                 -llz4 -lzstd -lz -lsnappy -lxxhash -lcbor -lexpat -lm -pthread $(LDLIBS.$(MODE)) $(LDLIBS)
 LDLIBS.rel   := -Wl,-z,relro,-z,now
@@ -44,11 +48,12 @@ lib_obj   = $(patsubst %.c,$B/%.o,$(filter $(1)/%,$(LIB_SRC)))
 PROGRAMS := $(foreach p,broker:klamm-broker controlplane:klammd agent:klamm-agent api/cli:klamm \
               replicator:klamm-replicator,\
               $(if $(wildcard $(firstword $(subst :, ,$p))/main.c),$B/$(lastword $(subst :, ,$p))))
+DIST_PROGRAMS := $(PROGRAMS:$B/%=$B/dist/%)
 # The longest start first: the others fill the time beside them.
 LONGEST  := $(addprefix $B/,controlplane/fleet/sim_test controlplane/rest/dry_test broker/log/dir/log_dir_future_test controlplane/store/store_fault_test)
 TESTS    := $(LONGEST) $(filter-out $(LONGEST),$(TEST_SRC:%.c=$B/%))
 
-.PHONY: FORCE all docs help run programs terraform install package images test check slow soak list-suites suites sanitized sanitized-programs optimized thread-sanitized released unit lint clean deps fuzz fuzz-targets sim sims sim-mutant unit-mutant
+.PHONY: FORCE all docs help run programs terraform install package dist dist-programs images test check slow soak list-suites suites sanitized sanitized-programs optimized thread-sanitized released unit lint clean deps fuzz fuzz-targets sim sims sim-mutant unit-mutant
 # Objects stay: make would count those of tests and tools as intermediate.
 .PRECIOUS: $B/%.o
 all: $(PROGRAMS) $(TESTS)
@@ -80,7 +85,7 @@ $B/version_note.c: FORCE
 	    cmp -s $@.$$$$ $@ && rm $@.$$$$ || mv $@.$$$$ $@
 $B/version_note.o: $B/version_note.c common/version_note.h common/version.h
 	@$(CC) $(KLAMM_CFLAGS) -fno-sanitize=all -c -o $@ $<
-$(PROGRAMS): $B/version_note.o
+$(PROGRAMS) $(DIST_PROGRAMS): $B/version_note.o
 FORCE:
 
 # One library per area; an area links what it may include, and no more.
@@ -106,16 +111,26 @@ $B/point_bundle.o: $(call lib_obj,broker/point) $B/libbroker.a
 BASE := $B/libapi.a $B/libcommon.a
 link  = @$(CC) $(KLAMM_CFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(KLAMM_LDLIBS)
 
-$B/klamm-broker: $B/broker/main.o $B/libbroker.a $(BASE)
+$B/klamm-broker $B/dist/klamm-broker: $B/broker/main.o $B/libbroker.a $(BASE)
 	$(link)
-$B/klammd: $B/controlplane/main.o $B/libcontrolplane.a $(BASE)
+$B/klammd $B/dist/klammd: $B/controlplane/main.o $B/libcontrolplane.a $(BASE)
 	$(link)
-$B/klamm-agent: $B/agent/main.o $B/libagent.a $(BASE)
+$B/klamm-agent $B/dist/klamm-agent: $B/agent/main.o $B/libagent.a $(BASE)
 	$(link)
-$B/klamm-replicator: $B/replicator/main.o $B/libreplicator.a $(BASE)
+$B/klamm-replicator $B/dist/klamm-replicator: $B/replicator/main.o $B/libreplicator.a $(BASE)
 	$(link)
-$B/klamm: $B/api/cli/main.o $(BASE)
+$B/klamm $B/dist/klamm: $B/api/cli/main.o $(BASE)
 	$(link)
+
+# The same objects, linked for other distributions; deploy/dist/build.sh explains the choice of libraries.
+# Unlike RUNPATH, an RPATH also applies to the dependencies of the bundled libraries.
+DIST_STATIC := event_openssl event jansson yaml sqlite3 lz4 zstd snappy xxhash expat
+$(DIST_PROGRAMS): KLAMM_LDLIBS = -Wl,--as-needed,--exclude-libs,ALL,-z,relro,-z,now $(DIST_STATIC:%=-l:lib%.a) \
+    -lcurl -lcbor -lssl -lcrypto -lz -l:libstdc++.so.6 -lm -Wl,--disable-new-dtags,-rpath,'$$ORIGIN/../lib/klamm'
+$(DIST_PROGRAMS): $B/deploy/dist/arc4random.o FORCE | $B/dist
+$B/dist:
+	@mkdir -p $@
+dist-programs: $(DIST_PROGRAMS)
 
 $B/common/%_test: $B/common/%_test.o $B/libtest.a $B/libcommon.a
 	$(link) -lcmocka
@@ -251,7 +266,7 @@ unit: $(TESTS) ## build and run the unit tests
 lint: programs ## check the layers, include and call cycles, banned functions, sizes and headers
 	@KLAMM_BUILD=$(abspath $B) tests/lint/all.sh
 
-deps: ## install the Debian packages that the build lacks
+deps: ## install the packages that the build lacks (Debian, Ubuntu), or list what is missing
 	@scripts/deps.sh build
 
 run: ## install missing packages, build, and run a cluster on this machine until Ctrl-C
@@ -280,6 +295,11 @@ package: ## build Debian packages into build/packages; VERSION= replaces the ver
 	@$(MAKE) --no-print-directory -j$$(nproc) MODE=$(INSTALL_MODE) programs
 	@scripts/package.sh $(INSTALL_MODE) build/packages $(VERSION)
 
+dist: ## build a relocatable archive for other Linux distributions into build/dist; VERSION= replaces the version
+	@scripts/deps.sh build
+	@$(MAKE) --no-print-directory -j$$(nproc) MODE=$(INSTALL_MODE) dist-programs
+	@CC="$(CC)" deploy/dist/build.sh build/$(INSTALL_MODE)/dist $(or $(DIST_DIR),build/dist) $(DIST_STATIC)
+
 images: ## build the container images klamm and klamm-broker with Docker or Podman; ENGINE= BASE_IMAGE=
 	@deploy/images/build.sh
 
@@ -295,6 +315,7 @@ check: ## run the rest of the CI gate (linters, sanitizers, simulators, faults, 
 
 slow: ## run the suites that CI does not run; SUITES="terraform hosts"
 	@scripts/deps.sh interop
+	@$(if $(filter containers kubernetes,$(or $(SUITES),containers)),scripts/deps.sh containers)
 	@$(MAKE) --no-print-directory suites SUITES="$(or $(SUITES),$(SLOW_SUITES))"
 
 soak: ## run hours of faults, power cuts and simulation, and the packages under systemd; SUITES=

@@ -1,11 +1,16 @@
 # shellcheck shell=sh disable=SC2154 # $machine is the suite's
-# A bare Debian 12 in a folder, for suites that source this: tests/bare, tests/packages, tests/systemd.
+# A bare Debian in a folder, for suites that source this: tests/bare, tests/dist, tests/packages, tests/systemd.
 
-# machine_make DIRECTORY PACKAGE,...: the least that Debian is, and these. What went wrong is told.
+# machine_make DIRECTORY PACKAGE,... [RELEASE]: installs a minimal Debian (12 by default) with these packages.
 machine_make() {
+    case ${3:-12} in
+    12 | bookworm) codename=bookworm ;;
+    13 | trixie) codename=trixie ;;
+    *) echo "unknown Debian release '$3'; expected 12 or 13" >&2 && return 2 ;;
+    esac
     mkdir -p "$1/etc/dpkg/dpkg.cfg.d"
     echo force-unsafe-io >"$1/etc/dpkg/dpkg.cfg.d/unsafe-io" # it need not outlive a power cut
-    debootstrap --variant=minbase --include="$2" bookworm "$1" >"$1.log" 2>&1 || {
+    debootstrap --variant=minbase --include="$2" $codename "$1" >"$1.log" 2>&1 || {
         tail -n 20 "$1.log"
         return 1
     }

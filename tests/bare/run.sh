@@ -1,9 +1,9 @@
 #!/bin/sh
-# The commands of the README on a new machine: a bare Debian 12 in a folder of its own, with make and git. What a
+# The commands of the README on a new machine: a bare Debian in a folder of its own, with make and git. What a
 # developer's machine has by chance is not there. Then the packages that it has built are installed, upgraded, removed
 # and purged on it (tests/packages). Needs root; closes with `N passed, N failed`.
 #
-#   tests/bare/run.sh
+#   tests/bare/run.sh [RELEASE]      12 (the default) or 13
 set -eu
 cd "$(dirname "$0")/../.."
 source=$PWD
@@ -12,13 +12,13 @@ source=$PWD
     exit 1
 }
 if [ "${KLAMM_BARE_ALONE:-}" != 1 ]; then # mounts and processes end with this namespace
-    KLAMM_BARE_ALONE=1 exec unshare --mount --pid --fork --kill-child --propagation private "$0"
+    KLAMM_BARE_ALONE=1 exec unshare --mount --pid --fork --kill-child --propagation private "$0" "$@"
 fi
 . tests/bare/machine.sh
 
 machine=$(mktemp -d /tmp/klamm-bare-XXXXXX)
 trap 'umount -R "$machine" 2>/dev/null || true; rm -rf --one-file-system "$machine"' EXIT
-machine_make "$machine" make,git,ca-certificates
+machine_make "$machine" make,git,ca-certificates "${1:-12}"
 machine_open "$machine"
 git clone -q --depth 1 "file://$source" "$machine/root/klamm"
 
@@ -39,6 +39,7 @@ wait
 grep '^  record ' run.out
 END
 claim make_run_brings_up_a_cluster inside "bash /root/run-once.sh"
+claim the_compiler_has_no_warning inside "! grep -A 5 warning: run.out"
 claim make_test_finds_all_that_it_needs inside "make test"
 claim make_package_builds_packages inside "make package MODE=debug"
 claim and_older_ones inside "scripts/package.sh debug build/older 0.0.1"
