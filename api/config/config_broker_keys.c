@@ -170,6 +170,8 @@ const struct config_key config_broker_keys[] = {
       "8388608", NULL, NULL)
     K("kafka.metrics.polling.interval.secs", INT, READ_ONLY, 1, MAX, 0, "10", NULL, NULL)
     K("kafka.metrics.reporters", LIST, READ_ONLY, MIN, MAX, DISTINCT | PLUG_IN, "", NULL, NULL)
+    /* klamm only: see broker_choose_host in broker/server/broker.h. */
+    K("klamm.advertise.direct", BOOLEAN, READ_ONLY, MIN, MAX, INTERNAL | USED, "false", NULL, NULL)
     /* klamm only: see broker/config/config_revocation.h. */
     K("klamm.close.revoked.connections", BOOLEAN, READ_ONLY, MIN, MAX, INTERNAL | USED, "false", NULL, NULL)
     /* Not of Kafka: acks=all, and what consumers see, mean flushed on every in-sync replica. */

@@ -208,6 +208,9 @@ static const struct words all[] = {
     { "kafka.metrics.polling.interval.secs",
       "How often the reporters in kafka.metrics.reporters collect metrics." },
     { "kafka.metrics.reporters", "Java classes that report the broker's Yammer metrics." },
+    { "klamm.advertise.direct",
+      "Whether clients on a directly attached IPv4 network, except gateways, get this machine's address as "
+      "the host of every broker. Only for brokers that all run in one container." },
     { "klamm.close.revoked.connections",
       "Whether open connections are closed when their SCRAM credential, token or certificate is revoked." },
     { "klamm.durable.acks",

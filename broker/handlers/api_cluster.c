@@ -21,7 +21,7 @@ static void put_brokers(struct broker *b, struct request *r, bool fenced,
         if (!e || (reg->fenced && !fenced))
             continue;
         m->brokers[m->brokers_n].broker_id = reg->id;
-        m->brokers[m->brokers_n].host = str_of(e->host);
+        m->brokers[m->brokers_n].host = str_of(broker_choose_host(b, r, e));
         m->brokers[m->brokers_n].port = e->port;
         m->brokers[m->brokers_n].rack = str_of(reg->rack);
         m->brokers[m->brokers_n++].is_fenced = reg->fenced;

@@ -93,7 +93,7 @@ static void find(struct broker *b, const struct request *r, const struct asker *
         return;
     }
     out->node_id = p->leader;
-    out->host = str_of(e->host);
+    out->host = str_of(broker_choose_host(b, r, e));
     out->port = e->port;
 }
 

@@ -516,7 +516,7 @@ static unsigned hinted_nodes(struct fetch *f, struct fetch_node *nodes)
         for (unsigned k = 0; k < n; k++)
             known |= nodes[k].id == id;
         if (!known)
-            nodes[n++] = (struct fetch_node){ id, e->host, reg->rack, e->port };
+            nodes[n++] = (struct fetch_node){ id, broker_choose_host(f->b, f->r, e), reg->rack, e->port };
     }
     return n;
 }

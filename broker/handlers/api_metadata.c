@@ -51,7 +51,7 @@ static void put_brokers(struct broker *b, struct request *r, struct kf_metadata_
         if (!e)
             continue;
         m->brokers[m->brokers_n].node_id = all[i]->id;
-        m->brokers[m->brokers_n].host = str_of(e->host);
+        m->brokers[m->brokers_n].host = str_of(broker_choose_host(b, r, e));
         m->brokers[m->brokers_n].port = e->port;
         m->brokers[m->brokers_n++].rack = str_of(all[i]->rack);
     }

@@ -137,6 +137,8 @@ struct conn {
     bool in_handler;       /* the frame loop is on the stack */
     bool zombie;           /* socket closed, the parked request still runs */
     uint8_t peer[16], peer_n;
+    bool knows_direct_address;
+    in_addr_t direct_address; /* request_find_direct_host; 0: none */
     char *principal_name;  /* NULL: `greet` has not admitted it, or nobody asks */
     const char *principal_type; /* NULL: "User" */
     bool by_token;         /* a delegation token said so */

@@ -1,10 +1,13 @@
 #include "broker/net/conn_request.h"
 
+#include <arpa/inet.h>
+
 #include "api/config/config_managed.h"
 #include "api/kafka/frame.h"
 #include "broker/net/conn.h"
 #include "broker/net/request_log.h"
 #include "common/clock.h"
+#include "common/neighbor.h"
 
 /* From a frame to the one who handles it. */
 
@@ -186,4 +189,19 @@ void request_reply_token(struct request *r, struct slice token)
         conn_out_put(c, &b);
     ((struct request_slot *)r)->response_bytes = b.n;
     conn_request_over(r);
+}
+
+const char *request_find_direct_host(const struct request *r)
+{
+    struct conn *c = r->conn;
+    in_addr_t peer;
+
+    if (!c->knows_direct_address && c->peer_n == sizeof(peer)) {
+        memcpy(&peer, c->peer, sizeof(peer));
+        c->direct_address = neighbor_find_local_address(peer);
+        c->knows_direct_address = true;
+    }
+    if (!c->direct_address)
+        return NULL;
+    return inet_ntop(AF_INET, &c->direct_address, arena_array(r->arena, INET_ADDRSTRLEN, 1), INET_ADDRSTRLEN);
 }

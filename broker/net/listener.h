@@ -199,6 +199,8 @@ void request_charge(struct request *r, int64_t ns);
 void request_admit(struct request *r, struct str name, bool by_token, int64_t ms);
 /* A number that the connection keeps for who paces its writes (broker/replica/write_pace.h); 0 at first. */
 double *request_clear_ms(struct request *r);
+/* Returns this machine's address, in the arena, if the client is a neighbor (common/neighbor.h), or NULL. */
+const char *request_find_direct_host(const struct request *r);
 /* Monotonic times from which a transaction coordinator can tell that a request may be late (README.md). */
 struct conn_history {
     int64_t opened_ns;

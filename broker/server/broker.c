@@ -31,6 +31,13 @@ const struct endpoint *broker_endpoint(const struct broker_registration *reg, co
     return NULL;
 }
 
+const char *broker_choose_host(const struct broker *b, const struct request *r, const struct endpoint *e)
+{
+    const char *host = config_bool(b->config, "klamm.advertise.direct") ? request_find_direct_host(r) : NULL;
+
+    return host ? host : e->host;
+}
+
 struct log_config broker_topic_config(const struct broker *b, struct str topic)
 {
     struct config_levels l = config_levels(b->config, b->image);

@@ -182,6 +182,9 @@ extern const unsigned broker_features_n;
 
 /* The address of `broker` on the listener the request came in by; NULL when it has none. */
 const struct endpoint *broker_endpoint(const struct broker_registration *reg, const char *listener);
+/* Returns the host of `e` for the response to `r`. With klamm.advertise.direct, the advertised host is for
+ * clients of a container's published ports, and other containers get this container's address. */
+const char *broker_choose_host(const struct broker *b, const struct request *r, const struct endpoint *e);
 
 /* The properties of a topic's logs as they are now. */
 struct log_config broker_topic_config(const struct broker *b, struct str topic);

@@ -40,7 +40,7 @@ static void put_nodes(struct acknowledging *k, struct kf_share_acknowledge_respo
     KF_ALLOC_ARRAY(k->r->arena, m->node_endpoints, n);
     for (int32_t i = 0; i < n; i++) {
         m->node_endpoints[i].node_id = nodes[i].id;
-        m->node_endpoints[i].host = str_of(nodes[i].endpoint->host);
+        m->node_endpoints[i].host = str_of(broker_choose_host(k->b, k->r, nodes[i].endpoint));
         m->node_endpoints[i].port = nodes[i].endpoint->port;
         m->node_endpoints[i].rack = str_of(nodes[i].rack);
     }
