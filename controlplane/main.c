@@ -19,6 +19,7 @@
 #include "common/fs.h"
 #include "common/log.h"
 #include "common/service.h"
+#include "common/text.h"
 #include "common/version.h"
 #include "controlplane/backup/backup.h"
 #include "controlplane/config/init.h"
@@ -44,7 +45,7 @@ struct klammd {
     struct services services;      /* a standby has neither a store nor a fleet */
     struct replicated *replicated; /* NULL without an etcd section */
     SSL_CTX *rest_tls, *agents_tls;
-    struct http_server *rest, *rest_http, *agents;
+    struct http_server *rest, *rest_http, *rest_insecure, *agents;
     json_t *logged_expiries; /* of expiry_log */
 };
 
@@ -101,6 +102,21 @@ static void handle_agent(struct http_request *r)
     services_handle_agent(r->ctx, r);
 }
 
+/* Plain HTTP needs no metrics token, which is safe only on the loopback listener. */
+static void handle_insecure_api(struct http_request *r)
+{
+    struct klammd *k = r->ctx;
+
+    if (str_has_prefix(r->path, "/metrics")) {
+        http_reply_json(r, 403, NULL, json_pack("{s:s}", "message", "Use the HTTPS endpoint for metrics."));
+    } else if (k->replicated) {
+        r->ctx = replicated_get_gate(k->replicated);
+        gate_handle_api(r);
+    } else {
+        services_handle_api(&k->services, r);
+    }
+}
+
 static err_t listen_at(struct klammd *k, const struct address *a, SSL_CTX *tls, bool agents,
                        struct http_server **ret, struct why *reterr)
 {
@@ -114,7 +130,10 @@ static err_t listen_at(struct klammd *k, const struct address *a, SSL_CTX *tls, 
         .stranger_bytes_max = agents ? JOIN_BYTES_MAX : 0,
     };
 
-    if (k->replicated) {
+    if (a == &k->config->rest_insecure) {
+        o.handle = handle_insecure_api;
+        o.ctx = k;
+    } else if (k->replicated) {
         o.handle = agents ? gate_handle_agent : gate_handle_api;
         o.ctx = replicated_get_gate(k->replicated);
     }
@@ -171,6 +190,8 @@ static err_t start(struct klammd *k, struct why *reterr)
     if (!e)
         e = listen_at(k, &k->config->rest_http, NULL, false, &k->rest_http, reterr);
     if (!e)
+        e = listen_at(k, &k->config->rest_insecure, NULL, false, &k->rest_insecure, reterr);
+    if (!e)
         e = listen_at(k, &k->config->agents, k->agents_tls, true, &k->agents, reterr);
     return e || !k->replicated ? e : replicated_start(k->replicated, reterr);
 }
@@ -201,6 +222,7 @@ static void stop(struct klammd *k)
     services_end_calls(&k->services);
     http_server_free(k->rest);
     http_server_free(k->rest_http);
+    http_server_free(k->rest_insecure);
     http_server_free(k->agents);
     services_stop(&k->services);
     replicated_free(k->replicated);

@@ -83,10 +83,12 @@ static err_t read_rest(struct config *c, const json_t *root, struct why *reterr)
         e = get_address(o, "rest.", "listen", true, &c->rest, reterr);
     if (!e)
         e = get_address(o, "rest.", "loopback_http", false, &c->rest_http, reterr);
-    /* Nobody in without a key, and no key in the clear but on this machine alone. */
+    /* This listener serves metrics without a token. */
     if (!e && c->rest_http.port && strncmp(c->rest_http.host, "127.", 4) != 0)
         e = why(reterr, ERR_INVALID, "rest.loopback_http: '%s' must be a loopback address (127.x.y.z)",
                 c->rest_http.host);
+    if (!e && json_object_get(o, "insecure_http"))
+        e = get_address(o, "rest.", "insecure_http", true, &c->rest_insecure, reterr);
     return e;
 }
 
@@ -312,6 +314,24 @@ static err_t read_ports(struct config *c, const json_t *o, struct why *reterr)
     return ERR_OK;
 }
 
+static err_t read_exposure(struct config *c, const json_t *o, struct why *reterr)
+{
+    static const char *const modes[] = { "off", "advertised", "direct" };
+    const char *text = settings_get_value(o, "brokers.", "expose");
+    size_t i = 0;
+
+    while (i < ARRAY_LEN(modes) && strcmp(text, modes[i]) != 0)
+        i++;
+    if (i == ARRAY_LEN(modes))
+        return why(reterr, ERR_INVALID, "brokers.expose: must be off, advertised or direct");
+    c->exposure = (enum config_exposure)i;
+    if (c->exposure && (c->network != CONFIG_HOST || c->enforce_security_groups))
+        return why(reterr, ERR_INVALID,
+                   "brokers.expose: requires `network: host`, and cannot be used with "
+                   "enforce_security_groups");
+    return ERR_OK;
+}
+
 /* How brokers are reached. */
 static err_t read_brokers(struct config *c, const char *config_path, const json_t *root,
                           struct why *reterr)
@@ -324,6 +344,8 @@ static err_t read_brokers(struct config *c, const char *config_path, const json_
         e = read_network_of_brokers(c, o, reterr);
     if (!e)
         e = read_ports(c, o, reterr);
+    if (!e)
+        e = read_exposure(c, o, reterr);
     if (!e)
         e = address_ranges_read(json_object_get(o, "address_ranges"), c->network == CONFIG_ADDRESSES,
                                 &c->address_ranges, reterr);

@@ -54,6 +54,13 @@ enum config_network {
     CONFIG_HOST,      /* their node's address, and a block of its ports for each (network/seats.h) */
 };
 
+/* brokers.expose: how clients reach the brokers of a node that has a loopback address, in host mode. */
+enum config_exposure {
+    CONFIG_EXPOSE_OFF,
+    CONFIG_EXPOSE_ADVERTISED, /* client listeners accept connections on all addresses */
+    CONFIG_EXPOSE_DIRECT,     /* and neighbors (common/neighbor.h) get this machine's address */
+};
+
 /* Below which clients find the names of brokers; NULL: they use addresses. */
 struct listener_domains {
     const char *own;   /* brokers.domain of klammd.yaml */
@@ -75,13 +82,14 @@ struct config {
     bool enforce_security_groups;
     const char *default_client_broker; /* static text; NULL: MSK's default, TLS */
     enum config_encryption encryption_at_rest;
-    struct address rest, rest_http, agents;
+    struct address rest, rest_http, rest_insecure, agents;
     char *vpc_id, *vpc_cidr, *security_group;
     struct subnet subnets[CONFIG_SUBNETS_MAX];
     unsigned subnets_n;
     struct network networks[CONFIG_NETWORKS_MAX]; /* an id may stand with several */
     unsigned networks_n;
     enum config_network network;
+    enum config_exposure exposure;
     struct address_ranges address_ranges;
     int ports_first, ports_last; /* for CONFIG_HOST */
     char *domain;        /* below which clients find brokers' names; NULL: by address */

@@ -50,6 +50,9 @@ const struct klammd_setting klammd_settings[] = {
     { "rest.loopback_http", OPTIONAL,
       .description = "An `ADDRESS:PORT` in 127.0.0.0/8 for the same API over plain HTTP. It serves "
                      "klammd's metrics without a token." },
+    { "rest.insecure_http", OPTIONAL,
+      .description = "Any `ADDRESS:PORT` for the API over plain HTTP, without klammd's metrics. Use it only "
+                     "for development, because requests and responses can contain secrets." },
 
     { "agents", .description = "How klammd serves the agents of the nodes. See docs/guides/nodes.md." },
     { "agents.listen", REQUIRED, .description = "The `ADDRESS:PORT` to which agents connect." },
@@ -94,6 +97,11 @@ const struct klammd_setting klammd_settings[] = {
     { "brokers.ports", .fallback = "20000-29999",
       .description = "The ports for `host` mode: at least 100, from 1024 to 65535. Each broker and "
                      "controller uses 16." },
+    { "brokers.expose", .fallback = "off",
+      .description = "For `host` mode in one container. With `advertised`, brokers on nodes with a loopback "
+                     "address accept clients on all addresses. With `direct`, clients on the container's "
+                     "network also get its address instead of the advertised name. Set it before you create "
+                     "clusters." },
     { "brokers.address_ranges", OPTIONAL,
       .description = "In `addresses` mode, up to 64 CIDR blocks that are reserved for brokers in subnets "
                      "from the EC2 API." },

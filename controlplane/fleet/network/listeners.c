@@ -1,8 +1,12 @@
 #include "controlplane/fleet/network/listeners.h"
 
+#include <arpa/inet.h>
+
 #include "api/agent/messages.h"
 #include "api/config/config_managed.h"
 #include "common/buf.h"
+#include "common/neighbor.h"
+#include "common/text.h"
 #include "controlplane/store/elastic.h"
 #include "controlplane/store/temporary.h"
 
@@ -11,6 +15,18 @@ enum { REPLICATION_PORT = 9093 };
 /* The principal of nodes and agents: no certificate of a client's is called so, for names of
  * certificates have a '='. */
 #define NODES CONFIG_MANAGED_PRINCIPAL
+
+static enum config_exposure exposure;
+
+void listeners_set_exposure(enum config_exposure mode)
+{
+    exposure = mode;
+}
+
+enum config_exposure listeners_get_exposure(const struct seat *seat)
+{
+    return seat->ports && text_has_prefix(seat->host, "127.") ? exposure : CONFIG_EXPOSE_OFF;
+}
 
 static void set(json_t *o, const char *key, const char *value)
 {
@@ -72,7 +88,7 @@ static void listen_as(struct lists *l, const char *name, const char *protocol, c
 {
     int real = seats_port(l->seat, port);
 
-    put_address(&l->listeners, name, l->seat->host, real);
+    put_address(&l->listeners, name, listeners_get_exposure(l->seat) ? "0.0.0.0" : l->seat->host, real);
     put_address(&l->advertised, name, host, real);
     buf_printf(&l->protocols, ",%s:%s", name, protocol);
 }
@@ -264,6 +280,8 @@ static void put_broker(struct lists *l, const struct cluster_spec *spec, const s
         admit_nodes(o, own);
     put_clients(l, s, o);
     put_outer(l, spec, domains->outer, o);
+    if (listeners_get_exposure(l->seat) == CONFIG_EXPOSE_DIRECT)
+        set(o, "klamm.advertise.direct", "true");
     set(o, "inter.broker.listener.name", own);
     set(o, "klamm.shut.listeners.file", WANTED_FILES_HERE "/" WANTED_SHUT);
     if (s->scram)
@@ -374,6 +392,17 @@ uint16_t listeners_port(const struct process *p)
 void listeners_bootstrap(struct store *s, const struct cluster *c, uint16_t port, const char *domain,
                          struct buf *ret)
 {
+    listeners_bootstrap_for(s, c, port, domain, NULL, ret);
+}
+
+void listeners_bootstrap_for(struct store *s, const struct cluster *c, uint16_t port, const char *domain,
+                             const char *source_ip, struct buf *ret)
+{
+    char text[INET_ADDRSTRLEN];
+    in_addr_t peer, direct = 0;
+
+    if (exposure == CONFIG_EXPOSE_DIRECT && source_ip && inet_pton(AF_INET, source_ip, &peer) == 1)
+        direct = neighbor_find_local_address(peer);
     list_each (node, &c->processes) {
         const struct process *p = list_item(node, struct process, node);
         OWNED_BUF name = { 0 };
@@ -381,7 +410,10 @@ void listeners_bootstrap(struct store *s, const struct cluster *c, uint16_t port
 
         if (!is_told(s, p, &t))
             continue;
-        listeners_host(p, &t, domain, &name);
+        if (direct && listeners_get_exposure(&t))
+            buf_put_text(&name, inet_ntop(AF_INET, &direct, text, sizeof(text)));
+        else
+            listeners_host(p, &t, domain, &name);
         put_endpoint(&name, seats_port(&t, port), ret);
     }
 }

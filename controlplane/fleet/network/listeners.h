@@ -1,5 +1,5 @@
 /* listeners - where the processes of a cluster listen, and who is let in there, as Kafka's
- * properties. Pure.
+ * properties.
  *
  *   broker      9092  CLIENT              PLAINTEXT  names and ports as MSK's
  *               9094  CLIENT_SECURE       SSL        with clients' certificates, if asked for
@@ -35,6 +35,10 @@ enum {
     LISTENERS_PUBLIC_PORT = 9194,
     LISTENERS_VPC_PORT = 14001,
 };
+
+/* Sets brokers.expose for this process, before the fleet starts. */
+void listeners_set_exposure(enum config_exposure mode);
+enum config_exposure listeners_get_exposure(const struct seat *seat);
 
 /* Where klamm's own tools and other nodes reach the process, at its address of the subnet. */
 uint16_t listeners_port(const struct process *p);
@@ -81,5 +85,8 @@ bool listeners_open_more(const struct cluster_spec *spec, const json_t *next);
 /* host:port of all brokers that are to run, at a port for clients: new text in `ret`. */
 void listeners_bootstrap(struct store *s, const struct cluster *c, uint16_t port, const char *domain,
                          struct buf *ret);
+/* The same for the client at `source_ip`, which may be NULL. It differs only with CONFIG_EXPOSE_DIRECT. */
+void listeners_bootstrap_for(struct store *s, const struct cluster *c, uint16_t port, const char *domain,
+                             const char *source_ip, struct buf *ret);
 
 #endif

@@ -1,6 +1,7 @@
 #include "controlplane/fleet/security/identities.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #include <openssl/x509v3.h>
 
@@ -9,6 +10,7 @@
 #include "common/log.h"
 #include "common/net.h"
 #include "common/tls/tls_store.h"
+#include "controlplane/config/names.h"
 #include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/security/node_keys.h"
 #include "controlplane/fleet/security/x509.h"
@@ -124,6 +126,19 @@ static void put_name(const char *host, struct buf *ret)
     buf_printf(ret, "%s%s:%s", ret->n ? "," : "", net_family(host) ? "IP" : "DNS", host);
 }
 
+/* An exposed broker runs on klammd's machine, so clients can call it whatever they call klammd. */
+static void put_machine_names(struct buf *ret)
+{
+    char **addresses = names_of_listener(&(struct address){ .host = "0.0.0.0" });
+    char host[NAME_BYTES_MAX + 1] = "";
+
+    for (char **address = addresses; *address; address++)
+        put_name(*address, ret);
+    names_free(addresses);
+    if (!gethostname(host, sizeof(host) - 1) && name_is_good(host))
+        put_name(host, ret);
+}
+
 /* All that clients and other nodes may call a broker. */
 static void put_names(struct store *s, const struct process *p, const struct listener_domains *domains,
                       struct buf *ret)
@@ -137,6 +152,8 @@ static void put_names(struct store *s, const struct process *p, const struct lis
         put_name(t.host, ret);
     if (t.ports && strcmp(t.host, t.advertised) != 0)
         put_name(t.advertised, ret);
+    if (listeners_get_exposure(&t) == CONFIG_EXPOSE_DIRECT)
+        put_machine_names(ret);
     if (domains->own) {
         buf_put_text(ret, ",DNS:");
         listeners_host(p, &t, domains->own, ret);
