@@ -116,15 +116,21 @@ static void warn_stale(void)
     has_stale_answer = true;
 }
 
-err_t cli_find_klammd(struct cli *c, struct why *reterr)
+const char *cli_get_endpoint(const struct cli *c)
 {
     static const char *const endpoints[] = { "KLAMM_ENDPOINT", "AWS_ENDPOINT_URL_KAFKA",
                                              "AWS_ENDPOINT_URL", NULL };
+
+    return setting(c, "endpoint", endpoints, NULL);
+}
+
+err_t cli_find_klammd(struct cli *c, struct why *reterr)
+{
     static const char *const regions[] = { "AWS_REGION", "AWS_DEFAULT_REGION", NULL };
     static const char *const ca_files[] = { "AWS_CA_BUNDLE", NULL };
     OWNED(credentials) credentials = NULL;
     struct rest_client_config config = {
-        .endpoint = setting(c, "endpoint", endpoints, NULL),
+        .endpoint = cli_get_endpoint(c),
         .region = setting(c, "region", regions, "us-east-1"),
         .ca_file = setting(c, "ca-file", ca_files, NULL),
         .timeout_ms = c->timeout_ms,

@@ -96,6 +96,8 @@ extern const struct cli_option cli_common_options[];
 int cli_connect(struct cli *c);
 /* The same without a word: ERR_INVALID, and `reterr` says what is missing. */
 err_t cli_find_klammd(struct cli *c, struct why *reterr);
+/* Returns the endpoint from the option or the environment, or NULL. */
+const char *cli_get_endpoint(const struct cli *c);
 
 /* One call. CLI_OK with `*ret` (may be NULL) the caller's, else the sentence has been said.
  *

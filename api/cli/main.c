@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "api/cli/commands.h"
+#include "api/cli/dev/dev.h"
 #include "api/cli/help.h"
 #include "common/version.h"
 
@@ -73,6 +74,8 @@ static int run(const struct cli_command *k, int argc, char **argv, bool dry)
     c.dry = dry || args_get(&args, "dry-run");
     if (c.dry && k->local == CLI_LOCAL)
         return cli_fail(CLI_USAGE, "`klamm %s` does not support --dry-run or `klamm plan`", k->words);
+    if (k->local != CLI_LOCAL && !cli_get_endpoint(&c))
+        dev_set_client_defaults();
     code = k->local == CLI_CALLS ? cli_connect(&c) : CLI_OK;
     if (!code)
         code = k->run(&c);

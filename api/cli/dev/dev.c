@@ -7,7 +7,7 @@
 #include "common/clock.h"
 #include "common/fs.h"
 
-enum { READY_MS = 20000, JOIN_MS = 2000, ACTIVE_MS = 120000, TURN_MS = 10, WATCH_MS = 200 };
+enum { READY_MS = 20000, JOIN_MS = 2000, ACTIVE_MS = 120000, TURN_MS = 10, WATCH_MS = 200, CHECK_MS = 4000 };
 
 static const struct cli_option dev_options[] = {
     { "data-dir", "DIR", "directory for all data and logs (default: var/dev)" },
@@ -17,10 +17,14 @@ static const struct cli_option dev_options[] = {
     { "brokers", "N", "number of brokers; ignored if the cluster already exists (default: one per zone)" },
     { "port", "N", "port of the HTTP endpoint; HTTPS uses N+1 and agents connect to N+2 (default: 9198)" },
     { "network", "127.N", "loopback network for broker addresses (default: 127.16)" },
+    { "listen", "ADDRESS", "IPv4 address of the API and the brokers, or 0.0.0.0 (default: only loopback)" },
+    { "advertise", "NAME", "host that clients get for the brokers (default: the address of --listen)" },
+    { "broker-ports", "RANGE", "with --listen: 16 per broker and controller (default: 20000-20191)" },
     { "volume-driver", "NAME", "volume driver of the agents: directory (default), loop, lvm or auto" },
     { "secure", NULL, "create the cluster with SCRAM and IAM authentication, and with TLS between brokers" },
     { "encrypt", NULL, "require encryption at rest; needs root and --volume-driver loop on most machines" },
     { "once", NULL, "exit after a test record has been produced and consumed" },
+    { "check", NULL, "start nothing; exit with 0 if `klamm dev` is running and its cluster is available" },
     { "help", NULL, "show this help; short form -h" },
     { NULL, NULL, NULL },
 };
@@ -65,7 +69,8 @@ int dev_connect(struct dev *d)
 {
     OWNED_MEM char *file = dev_path(d, "credentials");
     OWNED(credentials) credentials = NULL;
-    struct rest_client_config config = { .endpoint = d->endpoint, .region = d->region };
+    struct rest_client_config config = { .endpoint = d->endpoint, .region = d->region,
+                                         .timeout_ms = d->cli->timeout_ms };
     struct why reason;
 
     if (credentials_find(file, "default", &credentials, &reason))
@@ -159,6 +164,10 @@ static int start_agent(struct dev *d, unsigned i)
     /* Nobody unmounts what a killed dev leaves: device and mount stay until the next run. */
     *argv++ = mem_strdup("--volume-driver");
     *argv++ = mem_strdup(driver ? driver : "directory");
+    if (d->listen) {
+        *argv++ = mem_printf("--address=%s", d->address);
+        *argv++ = mem_printf("--advertise=%s", d->advertise);
+    }
     return dev_child_start(d, child);
 }
 
@@ -199,7 +208,8 @@ static int find_or_create_cluster(struct dev *d)
         if (!d->arn && strcmp(cli_text(info, "clusterName"), d->cluster) == 0)
             d->arn = mem_strdup(cli_text(info, "clusterArn"));
     json_decref(list);
-    return d->arn ? CLI_OK : create_cluster(d);
+    /* With few ports, it may have been deleted to make room for the others. */
+    return d->arn || (d->listen && i > 0) ? CLI_OK : create_cluster(d);
 }
 
 int dev_get_bootstrap(struct dev *d)
@@ -225,6 +235,21 @@ static bool all_alive(struct dev *d)
     return true;
 }
 
+/* In host mode, a node has capacity only after it has reported its address. */
+static bool have_nodes_reported(struct dev *d)
+{
+    json_auto_t *answer = NULL;
+    struct rest_refusal refusal;
+    json_t *node;
+    size_t i, n = 0;
+
+    if (cli_send(d->cli, "GET", "/klamm/v1/nodes", NULL, &answer, &refusal))
+        return false;
+    json_array_foreach (json_object_get(answer, "nodes"), i, node)
+        n += json_object_get(node, "capacity") != NULL;
+    return n >= d->zones_n;
+}
+
 /* A cluster that is created before its nodes have joined would report that its zones have no node. */
 static void wait_for_agents(struct dev *d)
 {
@@ -235,6 +260,8 @@ static void wait_for_agents(struct dev *d)
         while (d->children[i].certificate && !fs_exists(d->children[i].certificate) && !dev_stopping &&
                !something_ended && clock_mono_ms() < deadline)
             poll(NULL, 0, TURN_MS);
+    while (d->listen && !something_ended && clock_mono_ms() < deadline && !have_nodes_reported(d))
+        poll(NULL, 0, TURN_MS);
 }
 
 /* Without one of its agents it would never be. */
@@ -253,6 +280,57 @@ static int wait_until_active(struct dev *d)
     } while (code == CLI_TIMEOUT && something_ended);
     d->cli->stop = &dev_stopping;
     return code;
+}
+
+static bool has_outdated_name(struct dev *d)
+{
+    json_auto_t *answer = cli_try_get(d->cli, "/v1/clusters/%s/nodes", d->arn);
+    json_t *node;
+    size_t i;
+
+    json_array_foreach (json_object_get(answer, "nodeInfoList"), i, node) {
+        const json_t *names = json_object_get(json_object_get(node, "brokerNodeInfo"), "endpoints");
+        const char *name = json_string_value(json_array_get(names, 0));
+
+        if (name && strcmp(name, d->advertise) != 0)
+            return true;
+    }
+    return false;
+}
+
+/* klammd applies a new advertised name with a rolling restart. */
+static int wait_for_advertised_name(struct dev *d)
+{
+    int64_t deadline = clock_mono_ms() + ACTIVE_MS;
+
+    while (has_outdated_name(d)) {
+        if (dev_stopping || !all_alive(d) || clock_mono_ms() > deadline)
+            return cli_fail(CLI_TIMEOUT, "some brokers do not advertise %s yet", d->advertise);
+        poll(NULL, 0, WATCH_MS);
+    }
+    return CLI_OK;
+}
+
+static int test_cluster(struct dev *d, char **ret_record)
+{
+    int code;
+
+    printf("cluster %s %s; waiting until it is ACTIVE\n", d->cluster,
+           d->created ? "is being created" : "already exists");
+    code = d->listen && !d->created ? wait_for_advertised_name(d) : CLI_OK;
+    if (!code)
+        code = wait_until_active(d);
+    if (!code)
+        code = dev_get_bootstrap(d);
+    if (!code)
+        code = dev_record(d, ret_record);
+    return code ? code : dev_clients(d);
+}
+
+/* A container that exits cannot be repaired through its API. */
+static bool should_stay_for_repair(struct dev *d)
+{
+    return d->listen && !d->created && !dev_stopping && !args_get(d->cli->args, "once") && all_alive(d);
 }
 
 /* All that is shown when it comes up; CLI_OK: up, and said so. */
@@ -275,20 +353,19 @@ static int bring_up(struct dev *d)
     began = clock_mono_ms();
     if (!code)
         code = find_or_create_cluster(d);
-    if (!code)
-        printf("cluster %s %s; waiting until it is ACTIVE\n", d->cluster,
-               d->created ? "is being created" : "already exists");
-    if (!code)
-        code = wait_until_active(d);
-    if (!code)
-        code = dev_get_bootstrap(d);
-    if (!code)
-        code = dev_record(d, &record);
-    if (!code)
-        code = dev_clients(d);
-    if (!code)
+    if (code)
+        return code;
+    code = d->arn ? test_cluster(d, &record) : CLI_OK;
+    if (code && !should_stay_for_repair(d))
+        return code;
+    if (dev_mark_ready(d))
+        return CLI_USAGE;
+    if (code)
+        cli_fail(0, "warning: cluster %s failed its test, but klamm keeps running; see `klamm health`",
+                 d->cluster);
+    else
         dev_print(d, record, clock_mono_ms() - began);
-    return code;
+    return CLI_OK;
 }
 
 static void watch(struct dev *d)
@@ -327,7 +404,7 @@ void dev_done(struct dev *d)
         close(d->lock_fd);
 }
 
-static int dev(struct cli *c)
+static int run_dev(struct cli *c)
 {
     struct dev d = { .cli = c, .lock_fd = -1, .secure = args_get(c->args, "secure") != NULL };
     int code;
@@ -342,6 +419,8 @@ static int dev(struct cli *c)
     if (!code)
         code = dev_children_clear(&d);
     if (!code)
+        dev_warn_if_reachable(&d);
+    if (!code)
         code = bring_up(&d);
     if (!code && !args_get(c->args, "once"))
         watch(&d);
@@ -354,11 +433,37 @@ static int dev(struct cli *c)
     return dev_stopping ? CLI_OK : code;
 }
 
+static int check_dev(struct cli *c)
+{
+    struct dev d = { .cli = c, .lock_fd = -1 };
+    bool is_healthy;
+
+    c->timeout_ms = CHECK_MS;
+    is_healthy = !dev_attach(&d) && !dev_check_health(&d);
+    dev_done(&d);
+    return is_healthy ? CLI_OK : CLI_REFUSED; /* Docker accepts only 0 and 1 */
+}
+
+static int dev(struct cli *c)
+{
+    static struct args args;
+
+    args = *c->args;
+    c->args = &args;
+    if (dev_read_variables(dev_options, &args))
+        return CLI_USAGE;
+    return args_get(&args, "check") ? check_dev(c) : run_dev(c);
+}
+
 const struct cli_command cli_dev_commands[] = {
     { "dev", "", "run a control plane and a cluster on this machine",
       "Starts klammd and one agent per zone, and creates the cluster if it does not exist. When the cluster "
       "is ACTIVE, the command produces and consumes a test record and prints connection details.\n"
-      "Press Ctrl-C to stop everything. The next run reuses the cluster and its data.",
+      "Press Ctrl-C to stop everything. The next run reuses the cluster and its data.\n"
+      "With --listen 0.0.0.0 and without --advertise, clients on the same network get this machine's "
+      "address, and all others get localhost. That suits a container with published ports.\n"
+      "Variables such as KLAMM_DEV_DATA_DIR or KLAMM_DEV_SECURE=true set the options too. "
+      "KLAMM_DEV_ACCESS_KEY_ID and KLAMM_DEV_SECRET_ACCESS_KEY replace the generated access key.",
       0, 0, dev_options, true, dev },
     { NULL, NULL, NULL, NULL, 0, 0, NULL, false, NULL },
 };

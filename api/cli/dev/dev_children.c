@@ -335,10 +335,14 @@ int dev_children_clear(struct dev *d)
             p += *p == '\n';
         }
     for (int i = 0; i < 3 && !code; i++)
-        code = check_port("127.0.0.1", (int)d->port + i,
+        code = check_port(d->listen && i < 2 ? d->listen : "127.0.0.1", (int)d->port + i,
                           "is not available (choose another port with --port)");
     if (code)
         return code;
     dev_left_end(d);
-    return dev_left_check(d);
+    if (!d->listen)
+        return dev_left_check(d);
+    for (int port = d->ports_first; port <= d->ports_last && !code; port++)
+        code = check_port(d->listen, port, "is not available (it is one of the --broker-ports)");
+    return code;
 }

@@ -187,17 +187,28 @@ static int choose_settings(struct dev *d, const struct args *args)
     if (!code && (cli_read_number(args, "port", 1, 65533, &d->port) ||
                   cli_read_number(args, "brokers", 1, 60, &d->brokers)))
         code = CLI_USAGE;
-    d->endpoint = mem_printf("http://127.0.0.1:%d", (int)d->port);
-    return code;
+    d->has_given_key = json_is_true(json_object_get(saved, "given-key"));
+    if (!code)
+        code = dev_choose_listeners(d, args, saved);
+    return code ? code : dev_check_given_key(d);
 }
 
 static int save_settings(const struct dev *d)
 {
     json_auto_t *o = json_pack("{s:s, s:s, s:s, s:s, s:I}", "region", d->region, "zones", d->zones, "network",
                                d->network, "cluster", d->cluster, "port", (json_int_t)d->port);
-    char *json = json_dumps(o, JSON_INDENT(2));
     OWNED_BUF text = { 0 };
+    char *json;
 
+    if (d->listen) {
+        json_object_set_new(o, "address", json_string(d->address));
+        json_object_set_new(o, "advertise", json_string(d->advertise));
+        json_object_set_new(o, "expose", json_string(d->exposure));
+        json_object_set_new(o, "broker-ports", json_sprintf("%d-%d", d->ports_first, d->ports_last));
+    }
+    if (d->has_given_key)
+        json_object_set_new(o, "given-key", json_true());
+    json = json_dumps(o, JSON_INDENT(2));
     buf_printf(&text, "%s\n", json);
     free(json);
     return dev_write_file(d, "dev.json", buf_slice(&text));
@@ -213,7 +224,7 @@ void dev_make_random(const char *alphabet, size_t n, char *ret)
     ret[n] = '\0';
 }
 
-/* The access key: made once, kept in AWS's format for clients and bare for klammd. */
+/* The access key: given or made once, kept in AWS's format for clients and bare for klammd. */
 static int make_credentials(const struct dev *d, char **ret_key_id)
 {
     OWNED_MEM char *path = dev_path(d, "credentials");
@@ -223,14 +234,18 @@ static int make_credentials(const struct dev *d, char **ret_key_id)
     char id[KEY_ID_RANDOM + 1], secret[SECRET_LENGTH + 1];
     struct why reason;
 
-    if (!fs_exists(path)) {
+    if (dev_get_variable("ACCESS_KEY_ID")) {
+        buf_printf(&file, "[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n",
+                   dev_get_variable("ACCESS_KEY_ID"), dev_get_variable("SECRET_ACCESS_KEY"));
+        unsetenv("KLAMM_DEV_SECRET_ACCESS_KEY"); /* the children do not need it */
+    } else if (!fs_exists(path)) {
         dev_make_random("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567", KEY_ID_RANDOM, id);
         dev_make_random("abcdefghijklmnopqrstuvwxyzABCDEF", SECRET_LENGTH, secret);
         buf_printf(&file, "[default]\naws_access_key_id = AKIA%s\naws_secret_access_key = %s\n", id,
                    secret);
-        if (dev_write_file(d, "credentials", buf_slice(&file)))
-            return CLI_USAGE;
     }
+    if (file.n && dev_write_file(d, "credentials", buf_slice(&file)))
+        return CLI_USAGE;
     if (credentials_find(path, "default", &c, &reason))
         return cli_fail(CLI_USAGE, "%s", reason.text);
     *ret_key_id = mem_strdup(c->access_key);
@@ -268,10 +283,9 @@ static int write_yaml(const struct dev *d, const char *key_id)
     buf_printf(&y,
                "# Written by `klamm dev` on every start.\n"
                "data_dir: klammd\nregion: %s\naccount_id: \"123456789012\"\n"
-               "rest:\n  listen: 127.0.0.1:%d\n  loopback_http: 127.0.0.1:%d\n"
                "agents:\n  listen: 127.0.0.1:%d\n"
                "vpc:\n  id: vpc-dev\n  cidr: %s.0.0/16\n  security_group: sg-dev\n  subnets:\n",
-               d->region, (int)d->port + 1, (int)d->port, (int)d->port + 2, d->network);
+               d->region, (int)d->port + 2, d->network);
     for (unsigned i = 0; i < d->zones_n; i++)
         buf_printf(&y, "    - id: subnet-%s\n      zone: %s%s\n      cidr: %s.%u.0/24\n",
                    d->zone[i], d->region, d->zone[i], d->network, i + 1);
@@ -283,6 +297,7 @@ static int write_yaml(const struct dev *d, const char *key_id)
         buf_put_text(&y, "strict_permissions: true\n");
     if (args_get(d->cli->args, "encrypt"))
         buf_put_text(&y, "encryption_at_rest: required\n");
+    dev_put_listeners(d, &y);
     put_object_store(d, &y);
     buf_printf(&y, "credentials:\n  - access_key_id: %s\n    secret_file: secret\n", key_id);
     return dev_write_file(d, "klammd.yaml", buf_slice(&y));
@@ -320,5 +335,7 @@ int dev_files_prepare(struct dev *d, const struct args *args)
         code = make_credentials(d, &key_id);
     if (!code)
         code = write_yaml(d, key_id);
+    if (!code && d->listen)
+        code = dev_write_routes(d);
     return code ? code : write_env(d);
 }

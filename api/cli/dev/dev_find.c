@@ -1,6 +1,7 @@
 #include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "api/cli/dev/dev.h"
 #include "common/fs.h"
@@ -15,7 +16,7 @@ static bool parse(const char *p, struct dev_process *ret, const char **ret_rest)
     ret->pid = (pid_t)strtol(p, &end, 10);
     ret->started = strtoull(end, &end, 10);
     *ret_rest = end;
-    return ret->pid > 1 && ret->started && dev_start_time(ret->pid) == ret->started;
+    return ret->pid > 0 && ret->started && dev_start_time(ret->pid) == ret->started;
 }
 
 bool dev_find_broker(const struct dev *d, const char *uuid, const char *name, struct dev_process *ret)
@@ -54,4 +55,22 @@ bool dev_find_child(const struct dev *d, const char *name, struct dev_process *r
         p += n;
     }
     return false;
+}
+
+int dev_mark_ready(const struct dev *d)
+{
+    OWNED_BUF text = { 0 };
+
+    buf_printf(&text, "%d %llu\n", (int)getpid(), dev_start_time(getpid()));
+    return dev_write_file(d, "ready", buf_slice(&text));
+}
+
+bool dev_is_ready(const struct dev *d)
+{
+    OWNED_MEM char *path = dev_path(d, "ready");
+    OWNED_BUF text = { 0 };
+    struct dev_process self;
+    const char *rest;
+
+    return !fs_read_all(fs_posix(), path, FILE_BYTES_MAX, &text) && parse(buf_text(&text), &self, &rest);
 }

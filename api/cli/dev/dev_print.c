@@ -89,19 +89,42 @@ static void print_terraform(const struct dev *d)
     printf("    }\n  }\n\n");
 }
 
-void dev_print(const struct dev *d, const char *record, int64_t took_ms)
+/* The reader may be outside a container, where the directory's files are of no use. */
+static void print_remote_use(const struct dev *d)
+{
+    printf("AWS CLI, with the access key %s:\n"
+           "  aws --endpoint-url http://%s:%d --region %s kafka list-clusters-v2\n\n",
+           d->has_given_key ? "from KLAMM_DEV_ACCESS_KEY_ID" : "in the credentials file", d->advertise,
+           (int)d->port, d->region);
+    if (d->arn && *d->bootstrap)
+        print_kafka(d);
+    printf("The klamm command (after `docker exec CONTAINER`, or after sourcing %s/env):\n"
+           "  klamm console      # a link to the web console\n"
+           "  klamm ca bundle    # the CA certificate for TLS clients\n\n"
+           "Each broker and controller takes 16 of the ports %d-%d. If a cluster reports too few free\n"
+           "ports in brokers.ports, enlarge --broker-ports (KLAMM_DEV_BROKER_PORTS).\n\n",
+           d->dir, d->ports_first, d->ports_last);
+}
+
+static void print_summary(const struct dev *d, const char *record, int64_t took_ms)
 {
     printf("\nklamm is up\n\n");
-    printf("  endpoint     %s  (also https://127.0.0.1:%d)\n", d->endpoint, (int)d->port + 1);
+    printf("  endpoint     http://%s:%d  (also https://%s:%d)\n", d->advertise, (int)d->port, d->advertise,
+           (int)d->port + 1);
     printf("  credentials  %s/credentials\n", d->dir);
     printf("  CA bundle    %s/klammd/pki/ca.crt\n", d->dir);
+    if (!d->arn)
+        return;
     printf("  cluster      %s  %s\n", d->cluster, d->arn);
     printf("  bootstrap    %s\n", *d->bootstrap ? d->bootstrap : "see `klamm bootstrap`");
     printf("  record       %s\n", record);
     if (d->record_tested)
         printf("  time         %lld.%03lld s from %s to reading the record back\n", (long long)took_ms / 1000,
                (long long)took_ms % 1000, d->created ? "CreateCluster" : "finding the cluster");
-    printf("\n");
+}
+
+static void print_local_use(const struct dev *d)
+{
     print_aws(d);
     if (*d->bootstrap)
         print_kafka(d);
@@ -109,5 +132,12 @@ void dev_print(const struct dev *d, const char *record, int64_t took_ms)
     if (*d->bootstrap)
         print_failover(d);
     print_terraform(d);
+}
+
+void dev_print(const struct dev *d, const char *record, int64_t took_ms)
+{
+    print_summary(d, record, took_ms);
+    printf("\n");
+    (d->listen ? print_remote_use : print_local_use)(d);
     printf("Ctrl-C stops everything; the data is kept in %s.\n", d->dir);
 }

@@ -20,7 +20,7 @@ struct attempt {
     char first[VALUE_MAX]; /* the oldest record that could be read */
 };
 
-void dev_get_address(const char *bootstrap, unsigned nth, char host[64], uint16_t *port)
+void dev_get_address(const char *bootstrap, unsigned nth, char host[DEV_HOST_BYTES], uint16_t *port)
 {
     const char *p = bootstrap;
     size_t n;
@@ -30,7 +30,7 @@ void dev_get_address(const char *bootstrap, unsigned nth, char host[64], uint16_
         p = *p ? p + 1 : bootstrap;
     }
     n = strcspn(p, ":");
-    (void)snprintf(host, 64, "%.*s", (int)(n < 63 ? n : 63), p);
+    (void)snprintf(host, DEV_HOST_BYTES, "%.*s", (int)n, p);
     *port = (uint16_t)strtoul(p + n + (p[n] == ':'), NULL, 10);
 }
 
@@ -106,7 +106,7 @@ static err_t check_brokers(const char *bootstrap, struct why *reterr)
     for (const char *p = bootstrap; *p; p++)
         wanted += *p == ',';
     for (const char *p = bootstrap; *p && !e; p += strcspn(p, ","), p += *p == ',') {
-        char host[64];
+        char host[DEV_HOST_BYTES];
         uint16_t port;
 
         dev_get_address(p, 0, host, &port);
@@ -120,7 +120,7 @@ err_t dev_dial_any(const struct dev *d, int64_t timeout_ms, struct kf_client **r
     err_t e = ERR_UNREACHABLE;
 
     for (const char *p = d->bootstrap; e && *p; p += strcspn(p, ","), p += *p == ',') {
-        char host[64];
+        char host[DEV_HOST_BYTES];
         uint16_t port;
 
         dev_get_address(p, 0, host, &port);
@@ -133,7 +133,7 @@ static err_t dial_leader(const char *bootstrap, struct kf_client **ret, struct w
 {
     OWNED_ARENA a = { 0 };
     OWNED(kf_client) any = NULL;
-    char first[64];
+    char first[DEV_HOST_BYTES];
     const char *host;
     uint16_t port;
     err_t e;
@@ -166,8 +166,8 @@ static err_t attempt(struct dev *d, struct attempt *t, struct why *reterr)
         e = read_at(leader, t->offset, back, reterr);
     if (!e && strcmp(back, t->value) != 0)
         e = why(reterr, ERR_CORRUPT, "the test record was read back with a different value: '%s'", back);
-    if (!e && t->offset > 0)
-        e = read_at(leader, 0, t->first, reterr);
+    if (!e && t->offset > 0 && read_at(leader, 0, t->first, reterr) == ERR_CORRUPT)
+        e = ERR_CORRUPT; /* otherwise, retention may have deleted it */
     return e;
 }
 
@@ -207,8 +207,9 @@ int dev_record(struct dev *d, char **ret_report)
         return cli_fail(CLI_REFUSED, "could not produce and consume a test record at %s: %s",
                         d->bootstrap, reason.text);
     d->record_tested = true;
-    *ret_report = t.offset == 0
-                      ? mem_printf("'%s' written and read back (topic %s, offset 0)", value, topic)
+    *ret_report = !*t.first
+                      ? mem_printf("'%s' written and read back (topic %s, offset %lld)", value, topic,
+                                   (long long)t.offset)
                       : mem_printf("'%s' written and read back (topic %s, offset %lld); the oldest record is "
                                    "'%s'",
                                    value, topic, (long long)t.offset, t.first);

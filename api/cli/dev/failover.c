@@ -16,7 +16,7 @@ enum { CALL_MS = 5000, SYNC_MS = 60000, BACK_MS = 60000, WARM_RECORDS = 100, SET
 static const char topic[] = "klamm-failover";
 
 static const struct cli_option failover_options[] = {
-    { "data-dir", "DIR", "data directory of the running `klamm dev` (default: var/dev)" },
+    { "data-dir", "DIR", "directory of the running `klamm dev` (default: $KLAMM_DEV_DATA_DIR or var/dev)" },
     { "times", "N", "repeat the test N times (default: 1)" },
     { "help", NULL, "show this help; short form -h" },
     { NULL, NULL, NULL },
@@ -29,27 +29,6 @@ struct failover {
     int64_t times;
     int64_t gaps_ms[TIMES_MAX];
 };
-
-static int open_dev(struct failover *f, struct cli *c)
-{
-    const char *given = args_get(c->args, "data-dir");
-    OWNED_MEM char *path = NULL;
-    json_auto_t *saved = NULL;
-
-    f->dev.cli = c;
-    f->dev.dir = realpath(given ? given : "var/dev", NULL);
-    path = f->dev.dir ? dev_path(&f->dev, "dev.json") : NULL;
-    saved = path ? json_load_file(path, 0, NULL) : NULL;
-    if (!saved)
-        return cli_fail(CLI_USAGE,
-                        "--data-dir: %s is not a `klamm dev` data directory; start `klamm dev` first",
-                        given ? given : "var/dev");
-    f->dev.cluster = mem_strdup(cli_text(saved, "cluster"));
-    f->dev.endpoint = mem_printf("http://127.0.0.1:%s", cli_text(saved, "port"));
-    f->dev.region = mem_strdup(json_object_get(saved, "region") ? cli_text(saved, "region")
-                                                                : DEV_DEFAULT_REGION);
-    return dev_connect(&f->dev);
-}
 
 static bool is_broker(const char *victim)
 {
@@ -256,7 +235,8 @@ static int failover(struct cli *c)
                         f.victim);
     dev_catch_signals();
     setvbuf(stdout, NULL, _IOLBF, 0);
-    code = open_dev(&f, c);
+    f.dev.cli = c;
+    code = dev_attach(&f.dev);
     if (!code)
         code = cli_cluster_arn(c, f.dev.cluster, &f.dev.arn);
     if (!code)

@@ -52,7 +52,7 @@ static err_t dial_leader(struct writer *w, unsigned attempt, struct why *reterr)
 {
     OWNED(kf_client) any = NULL;
     OWNED_ARENA a = { 0 };
-    char first[64];
+    char first[DEV_HOST_BYTES];
     const char *host;
     uint16_t port;
     err_t e;
