@@ -149,21 +149,40 @@ static void arm_connect_timer(struct kf_channel *c)
     loop_timer_in(c->o.loop, &c->timer, left_ms / (1 + (int64_t)dialer_count_left(&c->dialer)));
 }
 
+static void replace_socket(struct kf_channel *c, int fd)
+{
+    loop_unwatch(c->o.loop, &c->watch);
+    close(c->watch.fd);
+    c->watch.fd = fd;
+    c->watch.events = EPOLLOUT;
+    if ((c->tls && !SSL_set_fd(c->tls, fd)) || loop_watch(c->o.loop, &c->watch))
+        fail(c, ERR_NOMEM, "cannot set up the connection");
+    else
+        arm_connect_timer(c);
+}
+
+/* A slow lookup says nothing about the node: it is never ERR_TIMEOUT, and the node gets the whole timeout. */
+static void dial_first_address(struct kf_channel *c)
+{
+    struct why reason = { "" };
+    int fd = -1;
+    err_t e = dialer_connect_first(&c->dialer, &fd, &reason);
+
+    c->connect_deadline_ms = clock_after_ms(loop_now_ms(c->o.loop), c->o.connect_timeout_ms);
+    if (e)
+        fail(c, e, reason.text);
+    else
+        replace_socket(c, fd);
+}
+
 /* Returns false if the host has no other address to try. */
 static bool dial_next_address(struct kf_channel *c)
 {
     int fd = dialer_connect_next(&c->dialer);
 
-    if (fd < 0)
-        return false;
-    loop_unwatch(c->o.loop, &c->watch);
-    close(c->watch.fd);
-    c->watch.fd = fd;
-    if ((c->tls && !SSL_set_fd(c->tls, fd)) || loop_watch(c->o.loop, &c->watch))
-        fail(c, ERR_NOMEM, "cannot set up the connection");
-    else
-        arm_connect_timer(c);
-    return true;
+    if (fd >= 0)
+        replace_socket(c, fd);
+    return fd >= 0;
 }
 
 /* The kernel sends from its buffer long after a write, so only it knows. A retransmission is no progress. A
@@ -200,6 +219,10 @@ static void on_timer(struct loop_timer *t)
 {
     struct kf_channel *c = container_of(t, struct kf_channel, timer);
 
+    if (c->dialer.is_resolving) {
+        dial_first_address(c);
+        return;
+    }
     if (c->up ? extend_deadlines(c) : !c->dialled && dial_next_address(c))
         return;
     fail(c, ERR_TIMEOUT, c->up ? "the request timed out" : "the connection attempt timed out");
@@ -570,6 +593,10 @@ static void on_ready(struct loop_watch *w, uint32_t events)
 {
     struct kf_channel *c = container_of(w, struct kf_channel, watch);
 
+    if (c->dialer.is_resolving) {
+        dial_first_address(c);
+        return;
+    }
     if (!c->dialled) {
         on_connected(c);
         return;
@@ -590,6 +617,8 @@ static err_t dial(struct kf_channel *c, struct why *reterr)
 
     if (e)
         return e;
+    if (c->dialer.is_resolving)
+        c->watch.events = EPOLLIN;
     if (kf_security_begin(c->o.security, c->watch.fd, c->o.host, &c->tls))
         return why(reterr, ERR_NOMEM, "out of memory while setting up TLS");
     return loop_watch(c->o.loop, &c->watch);

@@ -23,7 +23,7 @@ struct streams;
 
 struct kf_channel_options {
     struct loop *loop;          /* kept */
-    const char *host;           /* an address or a name that resolves at once */
+    const char *host;           /* an address or a name */
     uint16_t port;
     const struct kf_security *security; /* NULL: plain text; borrowed for the call */
     const char *client_id;
@@ -37,7 +37,8 @@ struct kf_channel_options {
     void *ctx;
 };
 
-/* ERR_INVALID for a host that does not resolve, ERR_IO. A refused connection comes by `down`. */
+/* Does not wait for DNS. `down` reports a refused connection, and ERR_INVALID if the name does not resolve
+ * within a connect timeout of its own. */
 err_t kf_channel_new(const struct kf_channel_options *o, struct kf_channel **ret, struct why *reterr);
 /* NULL is fine; open calls end without `done`. May be called from any callback. */
 struct kf_channel *kf_channel_free(struct kf_channel *c);

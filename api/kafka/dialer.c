@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -41,25 +40,32 @@ static struct attempt try_addresses(struct dialer *d)
 
 err_t dialer_start(struct dialer *d, const char *host, uint16_t port, int *ret_fd, struct why *reterr)
 {
-    struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found;
     struct route to;
     bool is_routed = routes_find(host, port, &to);
-    struct attempt attempt;
-    char service[8];
-    int status;
+    struct why reason = { "" };
+    err_t e;
 
-    (void)snprintf(service, sizeof(service), "%u", is_routed ? to.port : port);
-    status = getaddrinfo(is_routed ? to.host : host, service, &hints, &found);
-    if (status)
-        return why(reterr, ERR_INVALID, "cannot resolve host %s: %s", host, gai_strerror(status));
-    d->all = d->next = found;
+    d->lookup = host_lookup_start(is_routed ? to.host : host, is_routed ? to.port : port, ret_fd);
+    d->is_resolving = *ret_fd >= 0;
+    e = d->is_resolving ? ERR_OK : dialer_connect_first(d, ret_fd, &reason);
+    return e ? why(reterr, e, "%s:%u: %s", host, port, reason.text) : ERR_OK;
+}
+
+err_t dialer_connect_first(struct dialer *d, int *ret_fd, struct why *reterr)
+{
+    err_t e = host_lookup_get_result(d->lookup, &d->next, reterr);
+    struct attempt attempt;
+
+    d->is_resolving = false;
+    if (e)
+        return e;
     attempt = try_addresses(d);
     *ret_fd = attempt.fd;
     if (attempt.fd >= 0)
         return ERR_OK;
     if (!attempt.had_socket)
         return why(reterr, ERR_IO, "cannot create a socket: %s", strerror(attempt.error));
-    return why(reterr, err_from_errno(attempt.error), "%s:%u: %s", host, port, strerror(attempt.error));
+    return why(reterr, err_from_errno(attempt.error), "%s", strerror(attempt.error));
 }
 
 int dialer_connect_next(struct dialer *d)
@@ -78,7 +84,6 @@ size_t dialer_count_left(const struct dialer *d)
 
 void dialer_done(struct dialer *d)
 {
-    if (d->all)
-        freeaddrinfo(d->all);
+    host_lookup_release(d->lookup);
     *d = (struct dialer){ 0 };
 }
