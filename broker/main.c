@@ -55,6 +55,7 @@ static bool apply_overrides(struct properties *p, int argc, char **argv)
             return false;
         *equals = '\0';
         properties_set(p, argv[i + 1], equals + 1);
+        *equals = '='; /* the image's health check reads the command line */
     }
     return true;
 }

@@ -19,7 +19,7 @@ def change_image(name):
     return WORK / f"{name}.yaml"
 
 
-def start_services(file):
+def start_services(file, *options):
     """Meanwhile runs the health checks, which Podman schedules only under systemd."""
     def run_health_checks():
         while not is_up.wait(1):
@@ -29,7 +29,7 @@ def start_services(file):
     checker = threading.Thread(target=run_health_checks)
     checker.start()
     try:
-        compose(file, "up", "--detach")
+        compose(file, "up", "--detach", *options)
     finally:
         is_up.set()
         checker.join()
@@ -110,7 +110,7 @@ def sasl_uses_the_jaas_file():
 
 def create_key_stores():
     key, certificate = SECRETS / "key.pem", SECRETS / "certificate.pem"
-    run_command("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=localhost",
+    run_command("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=localhost", "-days", 365,
                 "-addext", "subjectAltName=DNS:localhost", "-keyout", key, "-out", certificate)
     run_command("openssl", "pkcs12", "-export", "-inkey", key, "-in", certificate, "-passout", f"pass:{PASSWORD}",
                 "-out", SECRETS / "key.p12")
@@ -140,10 +140,9 @@ def tls_uses_the_secrets_and_requires_a_certificate():
 
 def the_shipped_file_keeps_its_data():
     with run_project(ROOT / "deploy/compose/broker.yaml") as file:
-        compose(file, "up", "--detach", "--wait")
         produce(RECORDS)
         compose(file, "down")
-        start_services(file)
+        start_services(file, "--wait")
         assert consume() == RECORDS
         assert "orders" in run_topics("broker-kafka-1", "--list", server="kafka:19092").stdout
 
