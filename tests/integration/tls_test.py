@@ -31,7 +31,8 @@ class Certificates:
     def __init__(self, directory: Path) -> None:
         self.dir = directory
         directory.mkdir(parents=True, exist_ok=True)
-        self.openssl("req", "-x509", *self.key("ca"), "-subj", "/CN=authority", "-days", "2", "-out", "ca.pem")
+        self.openssl("req", "-x509", *self.key("ca"), "-subj", "/CN=authority", "-days", "2", "-out", "ca.pem",
+                     "-addext", "keyUsage=critical,keyCertSign,cRLSign")
         self.authority = str(directory / "ca.pem")
 
     @staticmethod

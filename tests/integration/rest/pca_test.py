@@ -81,7 +81,7 @@ def described(arn):
 
 
 def shown(pem):
-    return openssl("x509", "-noout", "-text", stdin=pem)
+    return openssl("x509", "-noout", "-text", "-nameopt", "oneline", stdin=pem)
 
 
 def test_a_root_signs_itself_and_a_client_that_openssl_takes():
