@@ -11,6 +11,7 @@
 #include "agent/network/node_address.h"
 #include "agent/rebalance/job.h"
 #include "agent/report/link.h"
+#include "agent/report/safe_stop.h"
 #include "agent/report/self.h"
 #include "agent/supervise/process.h"
 #include "agent/tasks/tasks.h"
@@ -41,6 +42,7 @@ struct agent {
     const char *configured_address; /* --address, or NULL */
     struct node_address *node_address;
     struct self self;
+    struct safe_stop safe_stop;
     struct loop_watch signals;
     struct loop_task report;
     struct loop_timer controllers_stay, hold;

@@ -169,6 +169,7 @@ static void on_wanted(void *ctx, const json_t *wanted)
     exams_want(&a->exams, a->stopping ? NULL : json_object_get(wanted, "asks"));
     admins_want(&a->admins, a->stopping ? NULL : json_object_get(wanted, "asks"));
     transfers_want(&a->transfers, a->stopping ? NULL : json_object_get(wanted, "asks"));
+    safe_stop_take_answer(&a->safe_stop, wanted);
     /* klammd may have missed what was said to another life of it. */
     loop_defer(a->loop, &a->report);
 }
@@ -389,12 +390,35 @@ static void send_report(struct loop_task *t)
                                    interfaces_report(AGENT_NETWORKS_MAX));
 
         tasks_report(a->tasks, report);
+        safe_stop_report(&a->safe_stop, report);
         link_report(a->link, report);
     } else {
         json_decref(all);
     }
     json_decref(answers);
     check_stopped(a);
+}
+
+static void stop_processes(void *ctx)
+{
+    struct agent *a = ctx;
+
+    safe_stop_cancel(&a->safe_stop);
+    if (!a->stopping) {
+        a->stopping = true;
+        shut_down(a, false);
+    }
+    check_stopped(a);
+}
+
+static bool ask_to_stop(struct agent *a)
+{
+    a->safe_stop.loop = a->loop;
+    a->safe_stop.link = a->link;
+    a->safe_stop.changed = on_changed;
+    a->safe_stop.ended = stop_processes;
+    a->safe_stop.ctx = a;
+    return safe_stop_begin(&a->safe_stop);
 }
 
 static void on_signal(struct loop_watch *w, uint32_t events)
@@ -408,13 +432,10 @@ static void on_signal(struct loop_watch *w, uint32_t events)
     a->stop_brokers |= info.ssi_signo == SIGPWR;
     log_event(LOG_INFO, "agent_stopping", "signal=%u brokers=%s", info.ssi_signo,
               a->stop_brokers ? "stop" : "stay");
-    if (!a->stop_brokers || a->stopping) {
+    if (!a->stop_brokers || a->stopping)
         loop_stop(a->loop);
-        return;
-    }
-    a->stopping = true;
-    shut_down(a, false);
-    check_stopped(a);
+    else if (info.ssi_signo == SIGINT || !ask_to_stop(a))
+        stop_processes(a);
 }
 
 /* What ran here runs elsewhere, under the same ids. The volumes stay. */
@@ -427,10 +448,7 @@ static void on_removed(void *ctx, const char *message)
     if (identity_removed(a->data_dir, message, &reason)) /* the next start will be told again */
         log_event(LOG_ERROR, "removal_not_kept", "reason=\"%s\"", reason.text);
     a->removed = true;
-    if (!a->stopping)
-        shut_down(a, false);
-    a->stopping = true;
-    check_stopped(a);
+    stop_processes(a);
 }
 
 static err_t watch_signals(struct agent *a, struct why *reterr)

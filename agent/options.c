@@ -9,7 +9,7 @@
 #include "common/fs.h"
 #include "common/net.h"
 
-enum { GIB = 1 << 30 };
+enum { GIB = 1 << 30, SAFE_STOP_S_MAX = 30 * 86400 };
 
 int agent_print_usage(FILE *to)
 {
@@ -27,6 +27,9 @@ int agent_print_usage(FILE *to)
           "Options:\n"
           "  --token-file FILE         join token, needed for the first start\n"
           "  --stop-brokers-on-exit    stop brokers and controllers when the agent exits\n"
+          "  --safe-stop SECONDS       before stopping them, wait this long at most until\n"
+          "                            the clusters can spare the node\n"
+          "  --safe-stop-accept FILE   topics and clusters that may become unavailable then\n"
           "  --cpus N                  vCPUs available to klamm (default: detected)\n"
           "  --memory-gib N            memory available to klamm (default: detected)\n"
           "  --storage-gib N           storage available to klamm (default: detected)\n"
@@ -38,6 +41,8 @@ int agent_print_usage(FILE *to)
           "  --interface NAME          network interface for broker addresses\n"
           "  --address ADDRESS         IP address or DNS name of this node (default: detected)\n"
           "  --advertise NAME          host name or address at which clients reach it\n"
+          "  --ports FIRST-LAST        ports for new brokers and controllers in host mode\n"
+          "                            (default: brokers.ports of klammd.yaml)\n"
           "  --metrics 127.0.0.1:PORT  serve the agent's Prometheus metrics\n",
           to);
     return to == stdout ? 0 : 2;
@@ -113,6 +118,16 @@ static bool take_address(struct agent *a)
     return false;
 }
 
+static bool take_ports(struct node_facts *facts)
+{
+    struct why reason;
+
+    if (!facts_parse_ports(optarg, facts, &reason))
+        return true;
+    fprintf(stderr, "klamm-agent: --%s\n", reason.text);
+    return false;
+}
+
 static bool parse_option(struct agent *a, int c)
 {
     struct node_facts *facts = &a->join.facts;
@@ -142,6 +157,13 @@ static bool parse_option(struct agent *a, int c)
     case 'x':
         a->stop_brokers = true;
         return true;
+    case 'S':
+        return parse_number(optarg, SAFE_STOP_S_MAX, 1000, &a->safe_stop.limit_ms);
+    case 'A':
+        a->safe_stop.accept_file = optarg;
+        return *optarg;
+    case 'P':
+        return take_ports(facts);
     case 'p':
         return parse_number(optarg, AGENT_CPUS_MAX, 1, &facts->cpus);
     case 'm':
@@ -184,6 +206,9 @@ bool agent_parse_options(int argc, char **argv, struct agent *a)
         { "address", required_argument, NULL, 'a' },
         { "advertise", required_argument, NULL, 'w' },
         { "volume-reserve", no_argument, NULL, 'r' },
+        { "safe-stop", required_argument, NULL, 'S' },
+        { "safe-stop-accept", required_argument, NULL, 'A' },
+        { "ports", required_argument, NULL, 'P' },
         { 0 },
     };
     struct why reason;
@@ -192,6 +217,10 @@ bool agent_parse_options(int argc, char **argv, struct agent *a)
     while ((c = getopt_long(argc, argv, "", options, NULL)) != -1)
         if (!parse_option(a, c))
             return false;
+    if (a->safe_stop.accept_file && !a->safe_stop.limit_ms) {
+        fputs("klamm-agent: --safe-stop-accept requires --safe-stop\n", stderr);
+        return false;
+    }
     if (a->configured_address && !net_family(a->configured_address) && !*a->join.facts.advertised)
         (void)snprintf(a->join.facts.advertised, AGENT_FACT_MAX, "%s", a->configured_address);
     if (a->data_dir && settings_recall(a->data_dir, &a->join, &a->process_options.broker_program, &reason))

@@ -1,10 +1,12 @@
 #include "api/agent/messages.h"
 
 #include <arpa/inet.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "api/agent/fields.h"
 #include "api/agent/objects.h"
+#include "common/json.h"
 #include "common/mem.h"
 #include "common/net.h"
 
@@ -129,6 +131,18 @@ static err_t get_text(const json_t *o, const char *key, char **ret, struct why *
     return ERR_OK;
 }
 
+err_t facts_parse_ports(const char *text, struct node_facts *ret, struct why *reterr)
+{
+    char rest;
+
+    if (sscanf(text, "%5d-%5d%c", &ret->ports_first, &ret->ports_last, &rest) == 2 &&
+        ret->ports_first >= 1024 && ret->ports_last <= UINT16_MAX &&
+        ret->ports_last - ret->ports_first + 1 >= AGENT_PROCESS_PORTS)
+        return ERR_OK;
+    return why(reterr, ERR_INVALID, "ports: must be a range FIRST-LAST of at least %d ports from 1024 to %d",
+               AGENT_PROCESS_PORTS, UINT16_MAX);
+}
+
 void facts_encode(const struct node_facts *f, json_t *o)
 {
     json_object_set_new(o, "cpus", json_integer(f->cpus));
@@ -144,6 +158,8 @@ void facts_encode(const struct node_facts *f, json_t *o)
         json_object_set_new(o, "address", json_string(f->address));
     if (f->advertised[0])
         json_object_set_new(o, "advertised", json_string(f->advertised));
+    if (f->ports_first)
+        json_object_set_new(o, "ports", json_sprintf("%d-%d", f->ports_first, f->ports_last));
 }
 
 static err_t get_fact(const json_t *o, const char *key, char ret[AGENT_FACT_MAX], struct why *reterr)
@@ -189,6 +205,8 @@ err_t facts_decode(const json_t *o, struct node_facts *ret, struct why *reterr)
     if (!e && !net_family(ret->advertised) && ret->advertised[strspn(ret->advertised, host_name)])
         e = why(reterr, ERR_INVALID, "advertised: '%s' must be a host name or an IP address",
                 ret->advertised);
+    if (!e && json_object_get(o, "ports"))
+        e = facts_parse_ports(json_get_text_or_empty(o, "ports"), ret, reterr);
     return e;
 }
 

@@ -10,7 +10,7 @@
  *   POST /agent/v1/renew   {csr} -> {certificate}                  mTLS; of the same key, or of another;
  *                          the old certificate stays good until it expires
  *   POST /agent/v1/report  {processes: [seen], node: {cpus, memory_bytes, disk_bytes, limits, volumes,
- *                          address, advertised},
+ *                          address, advertised, ports},
  *                          rebalances, instance, installation, report} -> {}
  *                          mTLS, at once; `node` may be left out, and in it its texts; `report` numbers
  *                          the reports of a run, and an older one than has come changes nothing;
@@ -31,7 +31,7 @@
  * Reports also carry each broker's view of its cluster: see cluster_view.h. klammd answers a poll early when
  * it needs a new report: see controlplane/health/monitor.h.
  * Encryption at rest, including the delivery of keys, is described in encryption.h.
- * The object store is described in objects.h.
+ * The object store is described in objects.h, and the request to stop a node in stop_request.h.
  *
  * A poll carries `trusts`, the SHA-256 of the agent's ca.crt; older agents leave it out. From the first
  * rotation of klammd's CA on, the answer carries `trust`: {bundle, renew}. The agent stores `bundle` as its
@@ -95,6 +95,7 @@ enum {
     AGENT_INSTANCE_MAX = 32,
     AGENT_CPUS_MAX = 1000000,
     AGENT_REPLICAS_MAX = 10000000,
+    AGENT_PROCESS_PORTS = 16, /* in host mode */
     AGENT_STATUS_REMOVED = 410, /* HTTP's "Gone" */
     JMX_EXPORTER_PORT = 11001,  /* as on MSK */
     NODE_EXPORTER_PORT = 11002,
@@ -184,10 +185,13 @@ struct node_facts {
     char volumes[AGENT_FACT_MAX]; /* the driver of new volumes */
     char address[AGENT_FACT_MAX]; /* by which other nodes reach it; "": an older agent */
     char advertised[AGENT_FACT_MAX]; /* what clients call it; "": by that address */
+    int ports_first, ports_last;     /* for its processes in host mode; 0: those of klammd.yaml */
     struct node_encryption encryption;
     struct throughput throughput;
 };
 
+/* Sets the ports from "FIRST-LAST". ERR_INVALID: that is not a range with room for a process. */
+err_t facts_parse_ports(const char *text, struct node_facts *ret, struct why *reterr);
 /* Its members in `o`. */
 void facts_encode(const struct node_facts *f, json_t *o);
 /* ERR_INVALID names the member. */

@@ -94,6 +94,14 @@ static bool keeps_etcd_quorum(const struct call *c, const char *node, struct buf
                             json_object_get(json_object_get(status, "etcd"), "endpoints"), node, ret);
 }
 
+/* The caller expects the maintenance to last, even if the node's agent has asked for it. */
+static void adopt_maintenance(struct call *c, const struct node *n)
+{
+    store_begin(c->store);
+    maintenance_set_by_agent(c->store, n->name, false);
+    rest_commit_node(c);
+}
+
 /* Returns whether the call goes on. Otherwise it has been answered or refused. */
 static bool may_start(struct call *c, const struct node *n, const json_t *accepted)
 {
@@ -103,7 +111,7 @@ static bool may_start(struct call *c, const struct node *n, const json_t *accept
     if (refuse_if_draining(c, n))
         return false;
     if (is_already_started(c, n, accepted))
-        rest_klamm_describe_node(c);
+        adopt_maintenance(c, n);
     else if (node_guard_check_start(c->store, n->name, &reason))
         call_conflict(c, "nodeName", "Node %s cannot enter maintenance now. %s", n->name, reason.text);
     else if (!node_guard_accepts_cluster(accepted, ETCD_GUARD_WAIVER) &&

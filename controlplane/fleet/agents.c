@@ -17,6 +17,7 @@
 #include "controlplane/fleet/network/relocations.h"
 #include "controlplane/fleet/generation.h"
 #include "controlplane/fleet/nodes/asking.h"
+#include "controlplane/fleet/nodes/stop_requests.h"
 #include "controlplane/fleet/objects/handout.h"
 #include "controlplane/fleet/rebalance.h"
 #include "controlplane/fleet/replicas/replicas.h"
@@ -139,6 +140,7 @@ static void poll_answer(struct poll *p)
             json_object_set_new(wanted, "firewall",
                                 firewalls_resolve(&p->fleet->firewalls, p->node,
                                                   json_object_get(p->body, "firewallSources")));
+        stop_requests_answer_poll(p->fleet, p->node, wanted);
         say_servers(p->fleet, wanted);
         rotation_answer_poll(&p->fleet->rotation, p->node->name, wanted);
         heartbeats_offer(p->node, wanted,
@@ -210,7 +212,7 @@ bool fleet_was_removed(void *ctx, const char *host)
 
 bool fleet_answer_news(struct node *n)
 {
-    bool is_due = n->session && has_news(n->session);
+    bool is_due = n->session && (n->heartbeat.is_poll_due || has_news(n->session));
 
     if (is_due)
         poll_answer(n->session);
@@ -377,7 +379,8 @@ static bool take_report(struct fleet *f, struct node *n, const json_t *o, struct
             leftovers_take_report(f->store, n, processes, &moved, &reason) ||
             key_delivery_take_report(&f->keys, n, o, &changed, &reason) ||
             (node && act_facts(&a, n, &facts, &grown, &reason)) ||
-            (node && capacity_store_throughput(f->store, n, &facts.throughput, &grown, &reason)))
+            (node && capacity_store_throughput(f->store, n, &facts.throughput, &grown, &reason)) ||
+            stop_requests_take_report(f, n, o, &reason))
             fleet_stop_broken(&reason);
     }
     return changed || grown || moved || verified;

@@ -41,6 +41,7 @@ struct fleet {
     int64_t unconfirmed_due_ms;
     struct list copies;   /* of transfers.c */
     struct list maintenance_attempts; /* of nodes/maintenance_loop.c */
+    json_t *stop_requests;            /* of nodes/stop_requests.c, by node; may be NULL */
     bool held;          /* store_trouble: nothing is begun or taken from a report */
     struct lost lost;
     struct throttles throttles;

@@ -113,7 +113,7 @@ static void say_lack(struct buf *b, const struct placement_node *n, const struct
         buf_printf(b, "%s runs %u processes, and the limit is %d", n->name, n->processes,
                    AGENT_PROCESSES_MAX);
     else
-        buf_printf(b, "%s has too few free ports in brokers.ports", n->name);
+        buf_printf(b, "%s has too few free ports in brokers.ports or its agent's --ports", n->name);
 }
 
 static err_t refuse(const struct placement *p, const char *zone, bool controller, int32_t node_id,

@@ -241,6 +241,24 @@ static bool is_taken(const struct port_group *group, int ports, const struct pro
     return false;
 }
 
+struct own_ports {
+    int first, last; /* 0: the node has no range of its own */
+    int free_blocks, first_free;
+};
+
+static struct own_ports scan_own_ports(struct store *s, const char *node, const struct port_group *group,
+                                       const struct process *except)
+{
+    const json_t *location = store_document(s, DOCUMENT_NODE_ADDRESS, node);
+    struct own_ports own = { .first = (int)json_get_int(location, "firstPort"),
+                             .last = (int)json_get_int(location, "lastPort") };
+
+    for (int ports = own.first; ports + SEATS_BLOCK - 1 <= own.last; ports += SEATS_BLOCK)
+        if (!is_taken(group, ports, except) && !own.free_blocks++)
+            own.first_free = ports;
+    return own;
+}
+
 void seats_count_free(struct store *s, const struct config *config, struct placement *placement)
 {
     OWNED_CENSUS census = { 0 };
@@ -251,7 +269,13 @@ void seats_count_free(struct store *s, const struct config *config, struct place
     for (unsigned i = 0; i < placement->nodes_n; i++) {
         struct placement_node *n = &placement->nodes[i];
         struct port_group *group = find_group(&census, n->name, NULL);
+        struct own_ports own = scan_own_ports(s, n->name, group, NULL);
 
+        if (own.first) {
+            n->port_group = i + 1;
+            n->free_blocks = own.free_blocks;
+            continue;
+        }
         if (!group->number) {
             group->number = i + 1;
             group->free_blocks = census.blocks - mark_taken(&census, group, NULL);
@@ -269,12 +293,18 @@ static int find_free_ports(struct store *s, const struct config *config, const s
 {
     OWNED_CENSUS census = { 0 };
     const struct port_group *group;
+    struct own_ports own;
     int best = -1;
 
     take_census(s, config, &census);
     group = find_group(&census, host, NULL);
+    own = scan_own_ports(s, host, group, p);
+    if (own.first && (preferred < own.first || preferred + SEATS_BLOCK - 1 > own.last))
+        preferred = 0;
     if (preferred && !is_taken(group, preferred, p))
         return preferred;
+    if (own.first)
+        return own.first_free;
     (void)mark_taken(&census, group, p);
     for (int i = 0; i < census.blocks; i++)
         if (census.all[i].taken_in != group && (best < 0 || census.all[i].users < census.all[best].users))
@@ -391,6 +421,10 @@ err_t seats_take(struct store *s, struct node *n, const struct node_facts *f, st
     const json_t *old = store_document(s, DOCUMENT_NODE_ADDRESS, n->name);
     json_t *o = encode_location(at);
 
+    if (f->ports_first) {
+        json_object_set_new(o, "firstPort", json_integer(f->ports_first));
+        json_object_set_new(o, "lastPort", json_integer(f->ports_last));
+    }
     if (!*f->address || (old && json_equal(old, o))) {
         json_decref(o);
         return ERR_OK;

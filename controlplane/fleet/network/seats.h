@@ -3,7 +3,8 @@
  *
  * Nodes that share an address or an advertised name form a group, in which no two processes get the same
  * block. Among the group's free blocks, a process gets the one that is used least in the whole installation.
- * It keeps its block when it moves, unless that block is taken in the target's group.
+ * It keeps its block when it moves, unless that block is taken in the target's group. A node whose
+ * agent has --ports gives out only blocks of that range, the lowest first.
  *
  * Among themselves nodes go on calling each other by the address of their subnet, which stays; agents hand
  * them a file that says where that is (api/kafka/routes.h).
@@ -20,7 +21,7 @@
 #include "controlplane/placement/placement.h"
 #include "controlplane/store/store.h"
 
-enum { SEATS_BLOCK = 16 };
+enum { SEATS_BLOCK = AGENT_PROCESS_PORTS };
 
 struct seat {
     const char *host;       /* the node's address */

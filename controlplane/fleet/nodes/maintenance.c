@@ -181,6 +181,20 @@ void maintenance_start(struct store *s, const char *node, const json_t *accepted
                          buf_text(&names), names.n ? "." : "");
 }
 
+bool maintenance_is_by_agent(struct store *s, const char *node)
+{
+    enum node_maintenance state = node_state_get(s, node).maintenance;
+
+    return (state == NODE_MAINTENANCE_ENTERING || state == NODE_MAINTENANCE_ACTIVE) &&
+           json_is_true(json_object_get(maintenance_record(s, node), "byAgent"));
+}
+
+void maintenance_set_by_agent(struct store *s, const char *node, bool is_by_agent)
+{
+    if (is_by_agent != maintenance_is_by_agent(s, node))
+        put_record(s, node, json_pack("{s:b}", "byAgent", is_by_agent), true);
+}
+
 void maintenance_enter(struct store *s, const char *node, int64_t now_ms)
 {
     set_state(s, node, NODE_MAINTENANCE_ACTIVE);

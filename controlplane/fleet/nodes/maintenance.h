@@ -14,6 +14,7 @@
 
 enum maintenance_step {
     MAINTENANCE_IDLE,
+    MAINTENANCE_START,            /* for stop_requests.h; maintenance_decide never returns it */
     MAINTENANCE_STOP_BROKERS,     /* if node_guard.h permits it */
     MAINTENANCE_STOP_CONTROLLERS, /* likewise */
     MAINTENANCE_AWAIT_STOP,       /* of `process` */
@@ -37,6 +38,7 @@ struct maintenance_next maintenance_decide(struct store *s, const struct node *n
  *   state      "running", "done", "cancelled" or "failed"
  *   reason     what it is doing or waiting for, or how it ended
  *   accepted   as in node_guard.h
+ *   byAgent    true if the node's agent asked for it (stop_requests.h)
  *   cancelled  true while a cancelled start is being undone
  *   startedMs, endedMs */
 const json_t *maintenance_record(struct store *s, const char *node);
@@ -45,6 +47,9 @@ void maintenance_count(struct store *s, const char *node, unsigned *ret_done, un
 
 /* The caller has checked the guard. `accepted` is copied. */
 void maintenance_start(struct store *s, const char *node, const json_t *accepted, int64_t now_ms);
+/* Whether the node is in a maintenance, or entering one, that ends when its agent starts again. */
+bool maintenance_is_by_agent(struct store *s, const char *node);
+void maintenance_set_by_agent(struct store *s, const char *node, bool is_by_agent);
 /* Ends the maintenance, or cancels a start that is in progress. If a start is already being undone, that
  * becomes an ordinary end. Otherwise it has no effect. */
 void maintenance_end(struct store *s, const char *node, int64_t now_ms);

@@ -1,11 +1,14 @@
 #include "controlplane/fleet/nodes/maintenance_loop.h"
 
 #include "common/clock.h"
+#include "common/json.h"
 #include "controlplane/fleet/fleet_internal.h"
 #include "controlplane/fleet/nodes/maintenance.h"
 #include "controlplane/fleet/nodes/node_check.h"
 #include "controlplane/fleet/nodes/node_guard.h"
+#include "controlplane/fleet/nodes/stop_requests.h"
 #include "controlplane/store/marks.h"
+#include "controlplane/store/node_state.h"
 
 enum { AGAIN_MS = 250, RETRY_MS_MAX = 2000, RESULT_AGE_MS_MAX = 1000 };
 
@@ -34,6 +37,7 @@ void maintenance_loop_done(struct fleet *f)
 {
     while (!list_empty(&f->maintenance_attempts))
         free_attempt(list_item(f->maintenance_attempts.next, struct attempt, node));
+    json_decref(f->stop_requests);
 }
 
 /* Returns the node's attempt at `step`, and discards one at any other step. */
@@ -87,6 +91,28 @@ static json_t *take_results(struct fleet *f, const char *name, enum maintenance_
     if (!a->check && age_ms >= a->pause_ms)
         a->check = node_check_new(f, name, operation, accepted, on_checked, a);
     return NULL;
+}
+
+/* The check comes first, because two nodes that were both entering maintenance would wait for each other. */
+static void start_if_safe(struct fleet *f, const struct node *n)
+{
+    const json_t *accepted = stop_requests_find(f, n);
+    struct why busy = { "The node is being drained." };
+    json_auto_t *results = NULL;
+    OWNED_BUF reason = { 0 };
+
+    if (node_state_get(f->store, n->name).drain == NODE_DRAIN_RUNNING ||
+        node_guard_check_start(f->store, n->name, &busy)) {
+        stop_requests_set_verdict(f, n, false, busy.text);
+        return;
+    }
+    results = take_results(f, n->name, MAINTENANCE_START, accepted);
+    if (results && node_guard_judge(results, accepted, true, &reason)) {
+        maintenance_start(f->store, n->name, accepted, clock_wall_ms());
+        maintenance_set_by_agent(f->store, n->name, true);
+    } else if (results) {
+        stop_requests_set_verdict(f, n, false, buf_text(&reason));
+    }
 }
 
 static void stop_if_safe(struct fleet *f, const char *name, enum maintenance_step step)
@@ -162,6 +188,10 @@ static void take_step(struct fleet *f, const struct node *n, struct maintenance_
     switch (next.step) {
     case MAINTENANCE_IDLE:
         break;
+    case MAINTENANCE_START:
+        if (node_guard_is_present(n, clock_mono_ms()))
+            start_if_safe(f, n);
+        break;
     case MAINTENANCE_STOP_BROKERS:
     case MAINTENANCE_STOP_CONTROLLERS:
         stop_if_safe(f, n->name, next.step);
@@ -188,10 +218,27 @@ static void take_step(struct fleet *f, const struct node *n, struct maintenance_
     }
 }
 
+/* Returns whether the node's agent waits for a maintenance that has not started. */
+static bool follow_stop_request(struct fleet *f, const struct node *n)
+{
+    enum node_maintenance state;
+
+    if (!stop_requests_find(f, n))
+        return false;
+    state = node_state_get(f->store, n->name).maintenance;
+    if (state == NODE_MAINTENANCE_NONE || state == NODE_MAINTENANCE_LEAVING)
+        return true;
+    stop_requests_set_verdict(f, n, state == NODE_MAINTENANCE_ACTIVE,
+                              json_get_text_or_empty(maintenance_record(f->store, n->name), "reason"));
+    return false;
+}
+
 err_t maintenance_advance(struct fleet *f, const struct node *n, int64_t *ret_again_ms, struct why *reterr)
 {
     struct maintenance_next next = maintenance_decide(f->store, n);
 
+    if (follow_stop_request(f, n))
+        next.step = MAINTENANCE_START;
     (void)find_attempt(f, n->name, next.step);
     *ret_again_ms = next.step == MAINTENANCE_IDLE ? 0 : AGAIN_MS;
     if (!*ret_again_ms)
