@@ -11,7 +11,7 @@
 TEST_SUITES  := core rest unit lint reference bench-method swarm-checker
 # The first suites of make check often wait, so the programs that the last ones need are built meanwhile.
 CHECK_FIRST  := integration lint-new swarm-quick sim guides etcd replicator faults power-cuts power-model lint-console \
-                  lint-go
+                  lint-go lint-helm
 CHECK_LAST   := upgrade asan unit-asan docs threads fuzz mixed-cluster recorded-tools
 CHECK_BUILDS := released sanitized optimized thread-sanitized
 CHECK_SUITES := $(CHECK_FIRST) $(CHECK_LAST)
@@ -20,7 +20,7 @@ INTEROP      := $(addprefix interop-,codec log metadata clients config tools rep
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
                 prometheus hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep \
                 threads-all faults-threads power-cuts-threads arm object-stores swarm \
-                etcd-all faults-etcd replicator-all replicator-kills replicator-mistakes
+                etcd-all faults-etcd replicator-all replicator-kills replicator-mistakes containers kubernetes
 SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy \
                 replicator-soak swarm-soak
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
@@ -30,7 +30,7 @@ ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 # integration-all uses every core itself, and its largest catalog must reach the brokers within klammd's 8 seconds.
 EXCLUSIVE_SUITES := mixed-cluster recorded-tools $(INTEROP) faults-mixed migrate faults-mixed-soak rolls hosts speed \
                   faults-etcd packages systemd replicator-all replicator-kills replicator-soak swarm swarm-soak \
-                  integration-all replicator-mistakes
+                  integration-all replicator-mistakes containers kubernetes
 
 MIXED       := --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apache
 replicator_kills = tests/replicator/run.sh campaign.py $(1) && tests/replicator/run.sh campaign.py --engine apache3 $(1)
@@ -61,6 +61,7 @@ suite.replicator     = tests/replicator/run.sh
 needs.replicator     = $B/tests/replicator/tools/compare
 suite.lint-go        = nice tests/terraform/checks.sh --changed
 suite.lint-new       = tests/lint/new_files_test.py && nice tests/lint/new_files.py
+suite.lint-helm      = tests/kubernetes/lint.sh
 suite.lint-console   = tests/console/types.sh
 suite.unit-asan      = scripts/unit.sh $(TESTS:$B/%=build/asan/%)
 needs.unit-asan      = sanitized
@@ -94,6 +95,8 @@ suite.speed           = tests/speed.sh
 needs.speed           = all
 suite.arm             = tests/arm/run.sh
 suite.bare-debian     = tests/bare/run.sh
+suite.containers      = tests/containers/run.sh
+suite.kubernetes      = tests/kubernetes/run.sh
 suite.packages        = tests/packages/run.sh
 suite.sim-mutants     = tests/sim/mutants.sh $B
 needs.sim-mutants     = all sims

@@ -35,6 +35,9 @@ def deleted_pods_and_a_reinstallation_lose_nothing():
             assert (node["capacity"]["vcpus"], node["capacity"]["memoryGiB"]) == (2, 3), node
             assert node["limits"].startswith("none"), node
         assert r.klamm("firewall", "status", "orders").count("OFF") >= 3
+        doctor = r.klamm("doctor")
+        for text in ("volumes are not encrypted", "groups do not filter", "instance type are not enforced"):
+            assert text in doctor, doctor
         settings, key = r.read_client_settings(), r.read_secret("klamm-admin")
         assert all(f"{pod}.deletions.svc.cluster.local:" in settings["bootstrap.servers"] for pod in NODES), settings
 
@@ -150,12 +153,22 @@ def wait_for_standbys(r):
     until(lambda: list_states() == ["LEADER", "STANDBY", "STANDBY"], 90, lambda: str(list_states()), 2)
 
 
-def standbys_are_added_to_an_installation():
+def standbys_are_added_and_removed():
     with Release(cluster, "converted") as r:
         r.apply()
         pods = r.wait_until_ready()
-        r.apply(use_etcd(r))
+        values = use_etcd(r)
+        wrong = {"controlPlane.etcd.endpoints": [f"https://{cluster.node_address}:2399"]}
+        assert "must be healthy" in get_refusal(r.apply, values | wrong)
+        r.apply(values)
         wait_for_standbys(r)
+        r.apply({"controlPlane.replicas": 1})
+        r.wait_until_ready()
+        single = {"controlPlane.etcd": {}}
+        assert "etcd revert" in get_refusal(r.apply, single)
+        r.kubectl("exec", CONTROL, "--", "klammd", "etcd", "revert", "--config", "/tmp/klammd.yaml")
+        until(lambda: r.get("configmap", "klamm-client")["data"]["control-mode"] == "SINGLE", 60, "the mode", 2)
+        r.apply(single)
         assert "orders" in r.klamm("cluster", "list")
         assert {(pod, pods[pod]) for pod in NODES} <= r.list_ready().items()
 
@@ -167,7 +180,8 @@ def standbys_work_with_an_object_store_prometheus_and_existing_secrets():
         r.kubectl("create", "secret", "generic", "mine", "--from-literal=AWS_ACCESS_KEY_ID=AKIAMINE",
                   "--from-literal=AWS_SECRET_ACCESS_KEY=secret/with+$(signs)&more\n")
         r.apply(use_etcd(r) | {
-            "admin.existingSecret": "mine", "prometheus.enabled": True, "firstCluster.instanceType": "express.m7g.large",
+            "admin.existingSecret": "mine", "prometheus.enabled": True,
+            "firstCluster.instanceType": "express.m7g.large",
             "objectStore": {"endpoint": proxy.endpoint, "bucket": store.bucket, "credentialsSecret": "store"}})
         wait_for_standbys(r)
         with Load(r.read_client_settings(), "replicated") as load:
@@ -198,6 +212,6 @@ if __name__ == "__main__":
             deleted_pods_and_a_reinstallation_lose_nothing,
             evictions_and_upgrades_fail_no_delivery,
             outside_clients_follow_a_drain_and_a_restore,
-            standbys_are_added_to_an_installation,
+            standbys_are_added_and_removed,
             standbys_work_with_an_object_store_prometheus_and_existing_secrets,
         ])

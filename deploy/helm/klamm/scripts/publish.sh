@@ -5,6 +5,7 @@
 
 describe_installation() {
     klamm ca bundle | jq -Rs '{"ca.crt": ., "fixed-values": env.FIXED}'
+    klamm control status -o json | jq '{"control-mode": .mode}'
     list_nodes | jq -s '{"pods-in-use": map(select(.processes != []) | .pod) | join(" ")}'
     klamm cluster list -o json | jq -r '.[] | select(.state | IN("CREATING", "DELETING", "FAILED") | not).clusterName' |
         while read -r cluster; do
@@ -21,7 +22,8 @@ update_config_map() {
 }
 
 issue_standby_tokens() {
-    call_kubernetes "secrets/$NAME-standbys" | jq -r '.data // {} | to_entries[] | select(.value | @base64d == "wanted").key' |
+    call_kubernetes "secrets/$NAME-standbys" |
+        jq -r '.data // {} | to_entries[] | select(.value | @base64d == "wanted").key' |
         while read -r pod; do
             klammd etcd token --config /tmp/klammd.yaml | write_secret standbys "$pod"
         done

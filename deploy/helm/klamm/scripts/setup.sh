@@ -29,7 +29,8 @@ create_cluster() {
 }
 
 check_published() {
-    call_kubernetes "configmaps/$NAME-client" | jq -e '.data | keys | any(startswith(env.CLUSTER + ".boot"))' >/dev/null ||
+    call_kubernetes "configmaps/$NAME-client" |
+        jq -e '.data | keys | any(startswith(env.CLUSTER + ".boot"))' >/dev/null ||
         { echo "waiting for the bootstrap string of $CLUSTER" && return 1; }
 }
 
