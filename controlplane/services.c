@@ -8,7 +8,6 @@
 #include "controlplane/collect/intake.h"
 #include "controlplane/console/console.h"
 #include "controlplane/fleet/fleet.h"
-#include "controlplane/fleet/network/listeners.h"
 #include "controlplane/fleet/objects/keeper.h"
 #include "controlplane/fleet/objects/location.h"
 #include "controlplane/fleet/security/token_keys.h"
@@ -32,7 +31,6 @@ err_t services_start(struct services *s, struct event_base *base, struct ca *ca,
     if (e)
         return e;
     scram_start(api->store, config);
-    listeners_set_exposure(config->exposure);
     api->fleet = fleet_new(base, api->store, ca, config);
     tasks_set_drivers(api->fleet, task_drivers, &service_role_functions);
     s->health = health_monitor_new(base, api->store, api->fleet, config);

@@ -173,19 +173,10 @@ void raft_on_end_quorum_epoch(struct controller *c, struct request *r, const voi
     ANSWER(c, r, end_quorum_epoch, error, (void)0);
 }
 
-static const struct raft_replica *replica_of(const struct controller *c, const struct raft_key *k)
-{
-    for (unsigned n = 0; n < c->raft.replicas_n; n++) {
-        if (raft_key_fits(k, &c->raft.replicas[n].key))
-            return &c->raft.replicas[n];
-    }
-    return NULL;
-}
-
 static struct kf_describe_quorum_response_replica_state
 voter_state(const struct controller *c, const struct raft_key *key, int64_t now_ms)
 {
-    const struct raft_replica *x = replica_of(c, key);
+    const struct raft_replica *x = raft_find_replica(&c->raft, key);
     struct kf_describe_quorum_response_replica_state s = { key->id, key->directory_id, -1, -1, -1 };
 
     if (key->id == c->o.node_id) {

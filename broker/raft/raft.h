@@ -169,6 +169,8 @@ void raft_check(const struct raft *r);
 int64_t raft_reported_high_watermark(const struct raft *r);
 
 bool raft_key_fits(const struct raft_key *voter, const struct raft_key *x);
+/* Returns the leader's newest entry that fits the key, or NULL if there is none. */
+const struct raft_replica *raft_find_replica(const struct raft *r, const struct raft_key *key);
 bool raft_is_voter(const struct raft *r, const struct raft_key *x);
 /* The other voters, the one that has most first: EndQuorumEpoch's preferred candidates. */
 unsigned raft_successors(const struct raft *r, struct raft_key ret[VOTERS_MAX]);

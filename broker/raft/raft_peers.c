@@ -18,6 +18,11 @@ static const struct raft_replica *of_key(const struct raft *r, const struct raft
     return found;
 }
 
+const struct raft_replica *raft_find_replica(const struct raft *r, const struct raft_key *key)
+{
+    return of_key(r, key);
+}
+
 static int64_t end_of(const struct raft *r, const struct raft_voter *v)
 {
     const struct raft_replica *x = of_key(r, &v->key);

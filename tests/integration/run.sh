@@ -59,7 +59,7 @@ if [ $# = 0 ]; then
         stale_metadata_test.py late_request_test.py first_batch_test.py discovery_test.py lag_test.py serverless_test.py \
         vpc_networks_test.py legacy_version_test.py region_test.py topic_values_test.py format_test.py \
         tls_stores_test.py check_config_test.py threads_test.py tiered_test.py tiered_limits_test.py \
-        tiered_restart_test.py safe_stop_test.py \
+        tiered_restart_test.py safe_stop_test.py dev_listen_test.py broker_tools_test.py \
         copy_checks_test.py s3_options_test.py express_history_test.py object_scrub_test.py \
         express_recovery_test.py \
         express_restore_test.py express_cache_test.py cli_storage_test.py express_cluster_test.py \

@@ -1,6 +1,8 @@
 """Agents with --safe-stop and --ports, as the Helm chart runs them."""
+import shutil
 import signal
 import subprocess
+import time
 
 import records
 from harness import BUILD, ZONES, long, run, until
@@ -86,6 +88,20 @@ def a_topic_delays_the_stop_until_it_is_accepted():
         assert k.children["agent-a"].wait(60) == 0 and "has not agreed" in k.log("agent-a")
 
 
+def a_controller_with_a_new_disk_counts_towards_the_quorum():
+    with Pods() as k:
+        # Only a leader that stays remembers the former disk.
+        name = next(log.parents[3].name for log in k.dir.glob("agents/*/processes/*/controller-*/log.txt")
+                    if "state=leader" not in log.read_text().rpartition("quorum_role")[2])
+        k.children[name].terminate()
+        assert k.children[name].wait(60) == 0
+        shutil.rmtree(k.dir / "agents" / name)
+        (k.dir / f"agents/{name}.token").unlink()
+        time.sleep(3)  # its last fetch must be too old to count
+        k.start_agent(name[-1])
+        until(lambda: k.state(name) == "IN_SERVICE", 30, "the controller has caught up")
+
+
 @long
 def an_agent_gives_up_without_klammd():
     with Pods() as k:
@@ -116,6 +132,7 @@ if __name__ == "__main__":
     run([
         agents_that_are_stopped_together_take_turns,
         a_topic_delays_the_stop_until_it_is_accepted,
+        a_controller_with_a_new_disk_counts_towards_the_quorum,
         an_agent_gives_up_without_klammd,
         processes_stay_within_the_ports_of_their_node,
         invalid_options_are_named,
