@@ -86,10 +86,6 @@ static void look_at_limits(struct look *l, const struct counted *c)
                     "Run the agent as root, with `Delegate=yes` in its systemd unit. On Kubernetes, size "
                     "each pod for one broker.",
                     c->brokers, l->of.limits);
-    else if (strncmp(l->of.limits, "none", 4) == 0 && c->brokers)
-        finding_add(l->findings, FINDING_NOTICE, "limits", l->subject,
-                    "the CPU and memory limits of the broker's instance type are not enforced\n"
-                    "Only the limits of the machine or container apply.");
 }
 
 /* --- addresses --- */

@@ -65,6 +65,7 @@ enum config_exposure {
 struct listener_domains {
     const char *own;   /* brokers.domain of klammd.yaml */
     const char *outer; /* client_domain: for clients from outside */
+    enum config_exposure exposure;
 };
 
 enum config_encryption { CONFIG_ENCRYPTION_OFF, CONFIG_ENCRYPTION_ON, CONFIG_ENCRYPTION_REQUIRED };

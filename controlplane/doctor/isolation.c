@@ -1,4 +1,4 @@
-/* Notices about processes that run as root or are not fully confined. */
+/* Notices about processes that run as root, are not fully confined, or have no limits. */
 #include <string.h>
 
 #include "api/doctor/finding.h"
@@ -57,6 +57,20 @@ static void examine_process(struct store *s, const struct process *p, json_t *no
                 "%s\n%s", problem, remedy);
 }
 
+/* The agent also warns if several such brokers share its node. */
+static void examine_limits(struct store *s, const struct process *p, json_t *notices)
+{
+    const struct node *n = store_node(s, str_of(p->host));
+    OWNED_MEM char *subject = NULL;
+
+    if (p->kind != PROCESS_BROKER || !n || !fleet_node_connected(n) || strncmp(n->limits, "none", 4) != 0)
+        return;
+    subject = mem_printf("broker %d of %s", p->node_id, p->cluster->name);
+    finding_add(notices, FINDING_WARNING, "limits", subject,
+                "the CPU and memory limits of the instance type are not enforced\n"
+                "The agent cannot create cgroups, so only the limits of its machine or container apply.");
+}
+
 void doctor_isolation(struct doctor *d, json_t *notices)
 {
     json_auto_t *found = json_array(), *merged = NULL;
@@ -64,8 +78,10 @@ void doctor_isolation(struct doctor *d, json_t *notices)
     list_each (node, store_clusters(d->store)) {
         struct cluster *c = list_item(node, struct cluster, node);
 
-        list_each (at, &c->processes)
+        list_each (at, &c->processes) {
             examine_process(d->store, list_item(at, struct process, node), found);
+            examine_limits(d->store, list_item(at, struct process, node), found);
+        }
     }
     merged = findings_sorted(found);
     json_array_extend(notices, merged);

@@ -41,7 +41,7 @@ struct fleet *fleet_new(struct event_base *base, struct store *s, struct ca *ca,
     f->asks = (struct asks){ .base = base, .store = s, .last_id = store_next_revision(s) * 1000 };
     f->identities =
         (struct identities){ ca, f->seal, config->certificate_lifetime_s,
-                             { config->domain, config->client_domain } };
+                             { config->domain, config->client_domain, config->exposure } };
     if (ca && seal_key(config->data_dir, f->seal, &reason)) { /* simulations have none */
         log_event(LOG_ERROR, "keys_unusable", "reason=\"%s\"", reason.text);
         can_seal = false;

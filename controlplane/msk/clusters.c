@@ -309,8 +309,7 @@ static json_t *bootstrap_strings(struct call *c, const struct cluster *cluster, 
     for (size_t i = 0; i < ARRAY_LEN(ways); i++) {
         OWNED_BUF text = { 0 };
 
-        listeners_bootstrap_for(c->store, cluster, (uint16_t)ways[i].port, c->config->domain, c->source_ip,
-                                &text);
+        listeners_bootstrap(c->store, cluster, (uint16_t)ways[i].port, c->config, c->source_ip, &text);
         if (ways[i].open)
             json_object_set_new(ret, ways[i].member, json_string(buf_text(&text)));
     }

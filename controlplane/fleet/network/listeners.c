@@ -16,14 +16,7 @@ enum { REPLICATION_PORT = 9093 };
  * certificates have a '='. */
 #define NODES CONFIG_MANAGED_PRINCIPAL
 
-static enum config_exposure exposure;
-
-void listeners_set_exposure(enum config_exposure mode)
-{
-    exposure = mode;
-}
-
-enum config_exposure listeners_get_exposure(const struct seat *seat)
+enum config_exposure listeners_get_exposure(enum config_exposure exposure, const struct seat *seat)
 {
     return seat->ports && text_has_prefix(seat->host, "127.") ? exposure : CONFIG_EXPOSE_OFF;
 }
@@ -72,6 +65,7 @@ static void authorize(json_t *o)
 struct lists {
     const struct process *p;
     const struct seat *seat;
+    enum config_exposure exposure;
     const char *name; /* for clients */
     struct buf listeners, advertised, protocols;
 };
@@ -88,7 +82,7 @@ static void listen_as(struct lists *l, const char *name, const char *protocol, c
 {
     int real = seats_port(l->seat, port);
 
-    put_address(&l->listeners, name, listeners_get_exposure(l->seat) ? "0.0.0.0" : l->seat->host, real);
+    put_address(&l->listeners, name, l->exposure ? "0.0.0.0" : l->seat->host, real);
     put_address(&l->advertised, name, host, real);
     buf_printf(&l->protocols, ",%s:%s", name, protocol);
 }
@@ -280,7 +274,7 @@ static void put_broker(struct lists *l, const struct cluster_spec *spec, const s
         admit_nodes(o, own);
     put_clients(l, s, o);
     put_outer(l, spec, domains->outer, o);
-    if (listeners_get_exposure(l->seat) == CONFIG_EXPOSE_DIRECT)
+    if (l->exposure == CONFIG_EXPOSE_DIRECT)
         set(o, "klamm.advertise.direct", "true");
     set(o, "inter.broker.listener.name", own);
     set(o, "klamm.shut.listeners.file", WANTED_FILES_HERE "/" WANTED_SHUT);
@@ -352,7 +346,7 @@ static void put_controller(struct lists *l, json_t *o)
 void listeners_put(const struct cluster_spec *spec, const struct process *p, const struct seat *seat,
                    const struct listener_domains *domains, json_t *o)
 {
-    struct lists l = { .p = p, .seat = seat };
+    struct lists l = { .p = p, .seat = seat, .exposure = listeners_get_exposure(domains->exposure, seat) };
     OWNED_MEM char *protocols = NULL;
     struct security s;
 
@@ -389,19 +383,13 @@ uint16_t listeners_port(const struct process *p)
     return cluster_get_spec(p->cluster)->security.nodes ? LISTENERS_NODES_PORT : REPLICATION_PORT;
 }
 
-void listeners_bootstrap(struct store *s, const struct cluster *c, uint16_t port, const char *domain,
-                         struct buf *ret)
-{
-    listeners_bootstrap_for(s, c, port, domain, NULL, ret);
-}
-
-void listeners_bootstrap_for(struct store *s, const struct cluster *c, uint16_t port, const char *domain,
-                             const char *source_ip, struct buf *ret)
+void listeners_bootstrap(struct store *s, const struct cluster *c, uint16_t port, const struct config *config,
+                         const char *source_ip, struct buf *ret)
 {
     char text[INET_ADDRSTRLEN];
     in_addr_t peer, direct = 0;
 
-    if (exposure == CONFIG_EXPOSE_DIRECT && source_ip && inet_pton(AF_INET, source_ip, &peer) == 1)
+    if (config->exposure == CONFIG_EXPOSE_DIRECT && source_ip && inet_pton(AF_INET, source_ip, &peer) == 1)
         direct = neighbor_find_local_address(peer);
     list_each (node, &c->processes) {
         const struct process *p = list_item(node, struct process, node);
@@ -410,10 +398,10 @@ void listeners_bootstrap_for(struct store *s, const struct cluster *c, uint16_t 
 
         if (!is_told(s, p, &t))
             continue;
-        if (direct && listeners_get_exposure(&t))
+        if (direct && listeners_get_exposure(config->exposure, &t))
             buf_put_text(&name, inet_ntop(AF_INET, &direct, text, sizeof(text)));
         else
-            listeners_host(p, &t, domain, &name);
+            listeners_host(p, &t, config->domain, &name);
         put_endpoint(&name, seats_port(&t, port), ret);
     }
 }

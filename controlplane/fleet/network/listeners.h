@@ -36,9 +36,8 @@ enum {
     LISTENERS_VPC_PORT = 14001,
 };
 
-/* Sets brokers.expose for this process, before the fleet starts. */
-void listeners_set_exposure(enum config_exposure mode);
-enum config_exposure listeners_get_exposure(const struct seat *seat);
+/* Returns the value of brokers.expose if it applies to the seat, and otherwise CONFIG_EXPOSE_OFF. */
+enum config_exposure listeners_get_exposure(enum config_exposure exposure, const struct seat *seat);
 
 /* Where klamm's own tools and other nodes reach the process, at its address of the subnet. */
 uint16_t listeners_port(const struct process *p);
@@ -82,11 +81,9 @@ void listeners_put_shut(const struct cluster_spec *spec, struct buf *ret);
  * or asks for other certificates. What is only closed is closed while it runs. */
 bool listeners_open_more(const struct cluster_spec *spec, const json_t *next);
 
-/* host:port of all brokers that are to run, at a port for clients: new text in `ret`. */
-void listeners_bootstrap(struct store *s, const struct cluster *c, uint16_t port, const char *domain,
-                         struct buf *ret);
-/* The same for the client at `source_ip`, which may be NULL. It differs only with CONFIG_EXPOSE_DIRECT. */
-void listeners_bootstrap_for(struct store *s, const struct cluster *c, uint16_t port, const char *domain,
-                             const char *source_ip, struct buf *ret);
+/* host:port of all brokers that are to run, at a port for clients: new text in `ret`. The client's
+ * `source_ip` may be NULL, and matters only with CONFIG_EXPOSE_DIRECT. */
+void listeners_bootstrap(struct store *s, const struct cluster *c, uint16_t port, const struct config *config,
+                         const char *source_ip, struct buf *ret);
 
 #endif

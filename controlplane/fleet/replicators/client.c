@@ -94,7 +94,7 @@ static err_t add_managed_cluster(const struct role_use *u, const char *ca_pem, c
     /* During a security update, every broker has the old listeners, but only some have the new ones. */
     if ((!before || choose_port(before, item, &port, &lack)) && choose_port(c->spec, item, &port, &lack))
         return why(reterr, ERR_UNSUPPORTED, "Cluster %s %s.", c->name, lack);
-    listeners_bootstrap(u->store, c, port, u->config->domain, &bootstrap);
+    listeners_bootstrap(u->store, c, port, u->config, NULL, &bootstrap);
     if (!bootstrap.n)
         return why(reterr, ERR_AGAIN, "Cluster %s has no broker in service.", c->name);
     add_routes(u, c, port, routes);

@@ -152,7 +152,7 @@ static void put_names(struct store *s, const struct process *p, const struct lis
         put_name(t.host, ret);
     if (t.ports && strcmp(t.host, t.advertised) != 0)
         put_name(t.advertised, ret);
-    if (listeners_get_exposure(&t) == CONFIG_EXPOSE_DIRECT)
+    if (listeners_get_exposure(domains->exposure, &t) == CONFIG_EXPOSE_DIRECT)
         put_machine_names(ret);
     if (domains->own) {
         buf_put_text(ret, ",DNS:");
