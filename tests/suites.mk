@@ -20,7 +20,8 @@ INTEROP      := $(addprefix interop-,codec log metadata clients config tools rep
 SLOW_SUITES  := integration-all bare-debian sim-mutants sim-more sim-long terraform terraform-aws console packages \
                 prometheus hosts speed $(INTEROP) faults-mixed migrate upgrade-all lint-deep \
                 threads-all faults-threads power-cuts-threads arm object-stores swarm \
-                etcd-all faults-etcd replicator-all replicator-kills replicator-mistakes containers kubernetes
+                etcd-all faults-etcd replicator-all replicator-kills replicator-mistakes containers kubernetes \
+                bare-debian-13 dist
 SOAK_SUITES  := systemd sim-soak faults-soak faults-mixed-soak power-cuts-soak rolls console-soak hosts-upgrade copy \
                 replicator-soak swarm-soak
 ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
@@ -30,7 +31,7 @@ ALL_SUITES   := $(TEST_SUITES) $(CHECK_SUITES) $(SLOW_SUITES) $(SOAK_SUITES)
 # integration-all uses every core itself, and its largest catalog must reach the brokers within klammd's 8 seconds.
 EXCLUSIVE_SUITES := mixed-cluster recorded-tools $(INTEROP) faults-mixed migrate faults-mixed-soak rolls hosts speed \
                   faults-etcd packages systemd replicator-all replicator-kills replicator-soak swarm swarm-soak \
-                  integration-all replicator-mistakes containers kubernetes
+                  integration-all replicator-mistakes containers kubernetes dist
 
 MIXED       := --controllers klamm,klamm,apache --brokers klamm,klamm,apache,apache
 replicator_kills = tests/replicator/run.sh campaign.py $(1) && tests/replicator/run.sh campaign.py --engine apache3 $(1)
@@ -95,6 +96,8 @@ suite.speed           = tests/speed.sh
 needs.speed           = all
 suite.arm             = tests/arm/run.sh
 suite.bare-debian     = tests/bare/run.sh
+suite.bare-debian-13  = tests/bare/run.sh 13
+suite.dist            = tests/dist/run.sh
 suite.containers      = tests/containers/run.sh
 suite.kubernetes      = tests/kubernetes/run.sh
 suite.packages        = tests/packages/run.sh

@@ -29,4 +29,5 @@ status=0
 for file in *_test.py; do
     ./sandbox.sh "$python" "$file" || status=1
 done
+./sandbox.sh "$python" page_commands.py README.md || status=1
 exit $status

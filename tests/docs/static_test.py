@@ -15,6 +15,8 @@ from harness import run
 INDEX = "docs/README.md"
 # Not preceded by a path, so that URLs and terraform/docs do not match.
 DOCS_PATH = re.compile(r"(?<![\w/.-])(?:\.\./)*(docs/[\w./-]*[\w/])(#[\w-]+)?")
+# tests/containers/service_test.py runs the commands of the last one.
+TESTED_PAGES = [*LOCAL_PAGES, *MACHINE_PAGES, "docs/getting-started/container.md"]
 PAGES_MAX, WORDS_MAX, GUIDE_LINES_MAX = 70, 70_000, 150
 GENERATED = re.compile(r"<!-- generated: .*?<!-- end generated -->", re.S)
 # A word of seven or eight hexadecimal digits, with both a letter and a digit, is taken for a commit.
@@ -92,6 +94,8 @@ def check_marker(files: dict[str, str], block: pages.Block) -> str | None:
         if not defined:
             return f"tests/suites.mk has no suite named {suite}"
         script = re.sub(r"(?m)^\s*#.*", "", files.get(defined[1], ""))
+        if block.where.split(":")[0] in script:  # it reads the commands from the page
+            return None
         for command in block.text.splitlines():
             if command.split("#")[0].strip() not in script:
                 return f"{defined[1]} does not contain the command: {command}"
@@ -120,7 +124,7 @@ def every_code_block_is_tested() -> None:
     names = ["README.md", *(name for name in FILES if re.fullmatch(r"docs/getting-started/.*\.md", name))]
     assert_none(find_bad_markers(FILES, names))
     assert_none([f"{name} has commands: add it to a list of pages in tests/docs/commands_test.py" for name in names
-                 if name not in LOCAL_PAGES + MACHINE_PAGES and any(b.value("on") for b in pages.read_blocks(name))])
+                 if name not in TESTED_PAGES and any(b.value("on") for b in pages.read_blocks(name))])
 
 
 def every_command_of_a_guide_is_tested_or_names_what_it_needs() -> None:

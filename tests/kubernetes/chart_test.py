@@ -55,6 +55,12 @@ def deleted_pods_and_a_reinstallation_lose_nothing():
             r.lose_volume(NODES[1])
             r.wait_until_ready()
 
+        r.lose_volume(*NODES[:2])
+        for pod in NODES[:2]:
+            r.wait_for_log(pod, "is not running", "-c", "join")
+        r.kubectl("exec", NODES[0], "-c", "join", "--", "touch", "/tmp/accept-data-loss")
+        r.wait_until_ready()
+
         r.helm("uninstall", "klamm")
         until(lambda: not find_processes("/processes/") and not r.get("pods")["items"], 150, "the pods are gone", 2)
         r.apply()

@@ -78,8 +78,8 @@ class Release:
         count = sum(item["spec"]["replicas"] for item in self.get("statefulsets")["items"])
         return until(lambda: len(ready := self.list_ready()) == count and ready, 240, "all pods are ready", 2)
 
-    def wait_for_log(self, source, text):
-        until(lambda: text in self.kubectl("logs", source, check=False), 120, f"{source} logs {text}", 2)
+    def wait_for_log(self, source, text, *options):
+        until(lambda: text in self.kubectl("logs", source, *options, check=False), 120, f"{source} logs {text}", 2)
 
     def wait_for_budget(self, allowed):
         until(lambda: self.get("pdb", "klamm-nodes")["status"]["disruptionsAllowed"] == allowed, 120, "the budget", 1)
@@ -88,6 +88,6 @@ class Release:
         self.kubectl("create", "--raw", f"/api/v1/namespaces/{self.namespace}/pods/{pod}/eviction", "-f", "-",
                      input=json.dumps({"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}))
 
-    def lose_volume(self, pod):
-        self.kubectl("delete", "pvc", f"data-{pod}", "--wait=false")
-        self.kubectl("delete", "pod", pod, "--now")
+    def lose_volume(self, *pods):
+        self.kubectl("delete", "pvc", *(f"data-{pod}" for pod in pods), "--wait=false")
+        self.kubectl("delete", "pod", *pods, "--now")

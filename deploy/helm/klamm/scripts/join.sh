@@ -11,10 +11,25 @@ choose_name() {
         first($pod, "\($pod).\(range(2; infinite))" | select(IN($removed[]) | not))'
 }
 
+# Two empty controllers would form a quorum, and discard the metadata of the third. The rule for replacing a removed
+# node therefore applies: the other controllers must be running.
+check_replacement() {
+    local clusters problems
+    clusters=$(klamm cluster list -o json | jq 'map(select(.state | IN("DELETING", "FAILED") | not).clusterName)')
+    problems=$(list_nodes | jq -rs --arg name "$1" --argjson clusters "$clusters" '
+        [.[] | . as $node | .processes[] | select(.kind == "controller" and (.clusterName | IN($clusters[]))) |
+            {clusterName, id, node: $node.name, runs: ($node.state == "CONNECTED" and .state == "running")}] |
+        (.[] | select(.node == $name)) as $lost | .[] |
+        select(.clusterName == $lost.clusterName and (if .id == $lost.id then .runs else .runs | not end)) |
+        "controller \(.id) of \(.clusterName) on \(.node) is \(if .runs then "still" else "not" end) running"')
+    [ -z "$problems" ] || { echo "this node has lost its volume, and waits because $problems" && return 1; }
+}
+
 join_installation() {
     local name token
     fetch_ca
     name=$(choose_name)
+    [ -e $data/node.json ] || [ -e /tmp/accept-data-loss ] || check_replacement "$name"
     token=$(klamm node token)
     klamm-agent join "klamm://$NAME-control.$DOMAIN:8444/${token#klamm://*/}" --zone "$1" --name "$name" \
         --data-dir $data --no-start
