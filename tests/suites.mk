@@ -11,7 +11,7 @@
 TEST_SUITES  := core rest unit lint reference bench-method swarm-checker
 # The first suites of make check often wait, so the programs that the last ones need are built meanwhile.
 CHECK_FIRST  := integration lint-new swarm-quick sim guides etcd replicator faults power-cuts power-model lint-console \
-                  lint-go lint-helm
+                  lint-go lint-helm portability
 CHECK_LAST   := upgrade asan unit-asan docs threads fuzz mixed-cluster recorded-tools
 CHECK_BUILDS := released sanitized optimized thread-sanitized
 CHECK_SUITES := $(CHECK_FIRST) $(CHECK_LAST)
@@ -63,6 +63,7 @@ needs.replicator     = $B/tests/replicator/tools/compare
 suite.lint-go        = nice tests/terraform/checks.sh --changed
 suite.lint-new       = tests/lint/new_files_test.py && nice tests/lint/new_files.py
 suite.lint-helm      = tests/kubernetes/lint.sh
+suite.portability    = python3 -B tests/bare/portability_test.py
 suite.lint-console   = tests/console/types.sh
 suite.unit-asan      = scripts/unit.sh $(TESTS:$B/%=build/asan/%)
 needs.unit-asan      = sanitized
