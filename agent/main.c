@@ -415,9 +415,9 @@ static bool ask_to_stop(struct agent *a)
 {
     a->safe_stop.loop = a->loop;
     a->safe_stop.link = a->link;
-    a->safe_stop.changed = on_changed;
     a->safe_stop.ended = stop_processes;
     a->safe_stop.ctx = a;
+    on_changed(a); /* the next report has the request */
     return safe_stop_begin(&a->safe_stop);
 }
 

@@ -29,7 +29,6 @@ int agent_print_usage(FILE *to)
           "  --stop-brokers-on-exit    stop brokers and controllers when the agent exits\n"
           "  --safe-stop SECONDS       before stopping them, wait this long at most until\n"
           "                            the clusters can spare the node\n"
-          "  --safe-stop-accept FILE   topics and clusters that may become unavailable then\n"
           "  --cpus N                  vCPUs available to klamm (default: detected)\n"
           "  --memory-gib N            memory available to klamm (default: detected)\n"
           "  --storage-gib N           storage available to klamm (default: detected)\n"
@@ -159,9 +158,6 @@ static bool parse_option(struct agent *a, int c)
         return true;
     case 'S':
         return parse_number(optarg, SAFE_STOP_S_MAX, 1000, &a->safe_stop.limit_ms);
-    case 'A':
-        a->safe_stop.accept_file = optarg;
-        return *optarg;
     case 'P':
         return take_ports(facts);
     case 'p':
@@ -207,7 +203,6 @@ bool agent_parse_options(int argc, char **argv, struct agent *a)
         { "advertise", required_argument, NULL, 'w' },
         { "volume-reserve", no_argument, NULL, 'r' },
         { "safe-stop", required_argument, NULL, 'S' },
-        { "safe-stop-accept", required_argument, NULL, 'A' },
         { "ports", required_argument, NULL, 'P' },
         { 0 },
     };
@@ -217,10 +212,6 @@ bool agent_parse_options(int argc, char **argv, struct agent *a)
     while ((c = getopt_long(argc, argv, "", options, NULL)) != -1)
         if (!parse_option(a, c))
             return false;
-    if (a->safe_stop.accept_file && !a->safe_stop.limit_ms) {
-        fputs("klamm-agent: --safe-stop-accept requires --safe-stop\n", stderr);
-        return false;
-    }
     if (a->configured_address && !net_family(a->configured_address) && !*a->join.facts.advertised)
         (void)snprintf(a->join.facts.advertised, AGENT_FACT_MAX, "%s", a->configured_address);
     if (a->data_dir && settings_recall(a->data_dir, &a->join, &a->process_options.broker_program, &reason))

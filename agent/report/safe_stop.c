@@ -1,41 +1,20 @@
 #include "agent/report/safe_stop.h"
 
 #include "api/agent/stop_request.h"
-#include "common/fs.h"
 #include "common/json.h"
 #include "common/log.h"
-#include "common/utf8.h"
+#include "common/mem.h"
 
 /* UNREACHABLE_MS outlasts a restart of klammd, but not the removal of a whole installation. */
-enum { TICK_MS = 1000, UNREACHABLE_MS = 60000, FILE_BYTES_MAX = 1 << 19 };
-
-static json_t *read_accepted(const struct safe_stop *s)
-{
-    json_t *names = json_array();
-    OWNED_BUF text = { 0 };
-    err_t e = s->accept_file ? fs_read_all(fs_posix(), s->accept_file, FILE_BYTES_MAX, &text) : ERR_OK;
-    OWNED_MEM char *lines = mem_strdup(e ? "" : buf_text(&text));
-
-    if (e && !s->accepted)
-        log_event(LOG_WARN, "safe_stop_file_unreadable", "path=%s reason=\"%s\"", s->accept_file,
-                  fs_error_text(e));
-    for (char *rest = lines; rest && json_array_size(names) < STOP_REQUEST_ACCEPTED_MAX;) {
-        struct str name = utf8_trim(str_of(strsep(&rest, "\n")));
-
-        if (name.n)
-            json_array_append_new(names, json_stringn(name.p, name.n));
-    }
-    return names;
-}
+enum { TICK_MS = 1000, UNREACHABLE_MS = 60000 };
 
 void safe_stop_cancel(struct safe_stop *s)
 {
-    if (!s->accepted)
+    if (!s->is_waiting)
         return;
     loop_timer_clear(s->loop, &s->tick);
-    json_decref(s->accepted);
     mem_free(s->reason);
-    s->accepted = NULL;
+    s->is_waiting = false;
     s->reason = NULL;
 }
 
@@ -55,12 +34,7 @@ static void on_tick(struct loop_timer *t)
 {
     struct safe_stop *s = container_of(t, struct safe_stop, tick);
     int64_t now_ms = loop_now_ms(s->loop);
-    json_t *accepted = read_accepted(s);
 
-    if (!json_equal(accepted, s->accepted))
-        s->changed(s->ctx);
-    json_decref(s->accepted);
-    s->accepted = accepted;
     if (!link_is_failing(s->link))
         s->reached_ms = now_ms;
     if (now_ms - s->reached_ms >= UNREACHABLE_MS)
@@ -74,24 +48,23 @@ static void on_tick(struct loop_timer *t)
 bool safe_stop_begin(struct safe_stop *s)
 {
     if (!s->limit_ms || s->began_ms)
-        return s->accepted != NULL;
+        return s->is_waiting;
     s->began_ms = s->reached_ms = loop_now_ms(s->loop);
     s->tick.fire = on_tick;
-    on_tick(&s->tick);
+    s->is_waiting = true;
+    loop_timer_in(s->loop, &s->tick, TICK_MS);
     return true;
 }
 
 void safe_stop_report(const struct safe_stop *s, json_t *report)
 {
-    /* A copy, because another thread sends the report. */
-    if (s->accepted)
-        json_object_set_new(report, STOP_REQUEST,
-                            json_pack("{s:o}", "accepted", json_deep_copy(s->accepted)));
+    if (s->is_waiting)
+        json_object_set_new(report, STOP_REQUEST, json_true());
 }
 
 void safe_stop_take_answer(struct safe_stop *s, const json_t *answer)
 {
-    const json_t *verdict = s->accepted ? json_object_get(answer, STOP_REQUEST) : NULL;
+    const json_t *verdict = s->is_waiting ? json_object_get(answer, STOP_REQUEST) : NULL;
     const char *reason = json_get_text(verdict, "reason");
 
     if (json_is_true(json_object_get(verdict, "granted"))) {

@@ -7,17 +7,15 @@
 #include "agent/report/link.h"
 
 struct safe_stop {
-    int64_t limit_ms;        /* 0: the option is off */
-    const char *accept_file; /* may be NULL; read again every second */
+    int64_t limit_ms; /* 0: the option is off */
     struct loop *loop;
     struct link *link;
-    void (*changed)(void *ctx); /* a new report is needed */
-    void (*ended)(void *ctx);   /* called once, with or without permission */
+    void (*ended)(void *ctx); /* called once, with or without permission */
     void *ctx;
     /* private */
     struct loop_timer tick;
     int64_t began_ms, reached_ms;
-    json_t *accepted; /* NULL unless it is waiting */
+    bool is_waiting;
     char *reason;
 };
 

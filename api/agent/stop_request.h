@@ -1,6 +1,6 @@
 /* stop_request - how an agent asks for permission to stop its brokers and controllers (--safe-stop).
  *
- *   report             stopRequest: {accepted: [NAME]}   as in controlplane/fleet/nodes/node_guard.h
+ *   report             stopRequest: true
  *   answer to a poll   stopRequest: {granted, reason}
  *
  * Every report repeats the request. klammd starts the node's maintenance as soon as its check passes, and
@@ -10,7 +10,5 @@
 #define KLAMM_API_AGENT_STOP_REQUEST_H
 
 #define STOP_REQUEST "stopRequest"
-
-enum { STOP_REQUEST_ACCEPTED_MAX = 1000 };
 
 #endif

@@ -150,6 +150,21 @@ static err_t read_urls(struct config *c, const json_t *o, struct why *reterr)
     return ERR_OK;
 }
 
+static err_t read_accepted_names(struct config *c, const json_t *o, struct why *reterr)
+{
+    enum { ACCEPTED_MAX = 1000 };
+    json_t *names = json_object_get(o, "accept_unavailable");
+    bool is_valid = !names || (json_is_array(names) && json_array_size(names) <= ACCEPTED_MAX);
+
+    for (size_t i = 0; is_valid && i < json_array_size(names); i++)
+        is_valid = json_string_length(json_array_get(names, i)) > 0;
+    if (!is_valid)
+        return why(reterr, ERR_INVALID, "agents.accept_unavailable: must be a list of up to %d names",
+                   ACCEPTED_MAX);
+    c->accept_unavailable = json_incref(names);
+    return ERR_OK;
+}
+
 static err_t read_agents(struct config *c, const json_t *root, struct why *reterr)
 {
     const json_t *o = json_object_get(root, "agents");
@@ -165,6 +180,8 @@ static err_t read_agents(struct config *c, const json_t *root, struct why *reter
                          CONFIG_CERTIFICATE_S_MAX, &c->certificate_lifetime_s, reterr);
     if (!e)
         e = read_urls(c, o, reterr);
+    if (!e)
+        e = read_accepted_names(c, o, reterr);
     return e ? e : get_address(o, "agents.", "listen", true, &c->agents, reterr);
 }
 
@@ -632,6 +649,7 @@ struct config *config_free(struct config *c)
         mem_free(c->networks[i].id);
         mem_free(c->networks[i].cidr);
     }
+    json_decref(c->accept_unavailable);
     webhooks_done(&c->webhooks);
     objects_config_done(&c->objects);
     etcd_config_done(&c->etcd);

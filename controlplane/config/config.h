@@ -103,6 +103,7 @@ struct config {
     unsigned names_n;
     char *urls[CONFIG_URLS_MAX]; /* where agents may find klammd, beside what they were started with */
     unsigned urls_n;
+    json_t *accept_unavailable; /* a list of texts, or NULL */
     struct webhooks webhooks;
     struct serverless_policy serverless;
     struct objects_config objects;

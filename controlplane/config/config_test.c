@@ -153,6 +153,8 @@ static void a_wrong_value_is_refused_by_key_value_and_rule(void **state)
           "vpc.subnets.cidr: '127.0.0.0/8' is not within vpc.cidr '127.16.0.0/16'" },
         { "127.16.2.0/24", "127.16.1.128/25",
           "vpc.subnets.cidr: '127.16.1.128/25' overlaps '127.16.1.0/24' of subnet s-a" },
+        { "{listen: \"127.0.0.1:8444\"", "{accept_unavailable: [[a]], listen: \"127.0.0.1:8444\"",
+          "agents.accept_unavailable: must be a list of up to 1000 names" },
         { "{listen: \"127.0.0.1:8444\"", "{lost_after: 9s, listen: \"127.0.0.1:8444\"",
           "agents.lost_after: '9s' must be a duration from 10s to 30d, written as a whole number followed by "
           "s, m, h or d" },

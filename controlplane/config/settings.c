@@ -59,6 +59,9 @@ const struct klammd_setting klammd_settings[] = {
     { "agents.urls", OPTIONAL,
       .description = "Up to 16 more URLs, `https://HOST:PORT`, at which agents look for klammd. Set them "
                      "before you restore klammd on another machine." },
+    { "agents.accept_unavailable", OPTIONAL,
+      .description = "A list of up to 1,000 topics (`CLUSTER/TOPIC`) and clusters that an agent with "
+                     "`--safe-stop` may make unavailable." },
     { "agents.certificate_lifetime", .fallback = "365d",
       .description = "The validity of the certificates of agents, brokers and controllers, from `10s` to "
                      "`825d`. They are renewed after two thirds of it." },

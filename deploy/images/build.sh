@@ -37,6 +37,6 @@ for image; do
     *) echo "there is no image named $image; use klamm-broker or klamm" >&2 && exit 2 ;;
     esac
     build_image --build-arg "PROGRAMS=$PROGRAMS" --label "org.opencontainers.image.version=$version" \
-        -t "$image:latest" -t "$image:${version%%+*}" -f $folder/Containerfile $folder
+        -t "$image:latest" -t "$image:${version%%+*}" -f "$folder/Containerfile" "$folder"
     echo "built $image:latest and $image:${version%%+*}"
 done

@@ -25,8 +25,7 @@ class Pods(Nodes):
         first = FIRST_PORTS[letter]
         super().start_agent(zone, f"agent-{letter}", options=(
             "--cpus", "8", "--memory-gib", "32", "--storage-gib", "1000", "--address", f"{self.network}.200.1",
-            "--ports", f"{first}-{first + 47}", "--stop-brokers-on-exit", "--safe-stop", str(self.seconds),
-            "--safe-stop-accept", self.dir / "accept"))
+            "--ports", f"{first}-{first + 47}", "--stop-brokers-on-exit", "--safe-stop", str(self.seconds)))
 
     def list_exited(self):
         return [name for name in AGENTS if self.children[name].poll() is not None]
@@ -68,7 +67,9 @@ def a_topic_delays_the_stop_until_it_is_accepted():
         k.children["agent-a"].terminate()
         k.await_log("agent-a", "1 partition (single-")
         assert k.state("agent-a") == "IN_SERVICE" and len(k.pids_on("agent-a")) == 2
-        (k.dir / "accept").write_bytes(b"\xef\xbb\xbforders/single \r\n\xff\r\n")
+        config = k.dir / "klammd.yaml"
+        config.write_text(config.read_text().replace("agents:\n", "agents:\n  accept_unavailable: [orders/single]\n"))
+        k.restart("klammd")
         assert k.children["agent-a"].wait(60) == 0 and k.state("agent-a") == "IN_MAINTENANCE"
 
         k.maintenance("start", "agent-a")  # an operator's maintenance outlasts the agent's restart
@@ -77,7 +78,6 @@ def a_topic_delays_the_stop_until_it_is_accepted():
         until(lambda: k.node("agent-a")["version"] != "unknown", 30, "the agent reports")
         k.children["agent-b"].terminate()
         k.await_log("agent-b", "Node agent-a is in maintenance")
-        (k.dir / "accept").write_text("")
         k.children["agent-b"].send_signal(signal.SIGINT)
         assert k.children["agent-b"].wait(60) == 0 and not k.pids_on("agent-b")
         assert k.state("agent-a") == "IN_MAINTENANCE"
@@ -121,11 +121,10 @@ def processes_stay_within_the_ports_of_their_node():
         assert k.list_ranges() == [15100, 15200, 15300]
 
 
-def invalid_options_are_named():
-    for option, value in [("--ports", "2000-2014"), ("--ports", "80-200"), ("--ports", "2000-70000"),
-                          ("--ports", "2000"), ("--safe-stop-accept", "file")]:
-        done = subprocess.run([BUILD / "klamm-agent", option, value], capture_output=True, text=True, check=False)
-        assert done.returncode == 2 and done.stderr.startswith(f"klamm-agent: {option}"), done
+def invalid_ports_are_refused():
+    for value in ("2000-2014", "80-200", "2000-70000", "2000"):
+        done = subprocess.run([BUILD / "klamm-agent", "--ports", value], capture_output=True, text=True, check=False)
+        assert done.returncode == 2 and done.stderr.startswith("klamm-agent: --ports"), done
 
 
 if __name__ == "__main__":
@@ -135,5 +134,5 @@ if __name__ == "__main__":
         a_controller_with_a_new_disk_counts_towards_the_quorum,
         an_agent_gives_up_without_klammd,
         processes_stay_within_the_ports_of_their_node,
-        invalid_options_are_named,
+        invalid_ports_are_refused,
     ], together=2)

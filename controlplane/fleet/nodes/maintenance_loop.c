@@ -96,7 +96,7 @@ static json_t *take_results(struct fleet *f, const char *name, enum maintenance_
 /* The check comes first, because two nodes that were both entering maintenance would wait for each other. */
 static void start_if_safe(struct fleet *f, const struct node *n)
 {
-    const json_t *accepted = stop_requests_find(f, n);
+    const json_t *accepted = f->config->accept_unavailable;
     struct why busy = { "The node is being drained." };
     json_auto_t *results = NULL;
     OWNED_BUF reason = { 0 };
@@ -223,7 +223,7 @@ static bool follow_stop_request(struct fleet *f, const struct node *n)
 {
     enum node_maintenance state;
 
-    if (!stop_requests_find(f, n))
+    if (!stop_requests_is_pending(f, n))
         return false;
     state = node_state_get(f->store, n->name).maintenance;
     if (state == NODE_MAINTENANCE_NONE || state == NODE_MAINTENANCE_LEAVING)

@@ -7,7 +7,7 @@
 #include "controlplane/fleet/nodes/maintenance.h"
 #include "controlplane/store/marks.h"
 
-/* {instance, accepted, verdict} */
+/* {instance, verdict} */
 static json_t *find_request(const struct fleet *f, const struct node *n)
 {
     json_t *request = json_object_get(f->stop_requests, n->name);
@@ -15,33 +15,25 @@ static json_t *find_request(const struct fleet *f, const struct node *n)
     return !n->removed_ms && json_has_text(request, "instance", n->instance) ? request : NULL;
 }
 
-const json_t *stop_requests_find(const struct fleet *f, const struct node *n)
+bool stop_requests_is_pending(const struct fleet *f, const struct node *n)
 {
-    return json_object_get(find_request(f, n), "accepted");
+    return find_request(f, n) != NULL;
 }
 
-static void keep_request(struct fleet *f, struct node *n, const json_t *names)
+static void keep_request(struct fleet *f, struct node *n)
 {
-    json_auto_t *accepted = json_array();
-
-    for (size_t i = 0; i < json_array_size(names) && i < STOP_REQUEST_ACCEPTED_MAX; i++)
-        if (json_is_string(json_array_get(names, i)))
-            json_array_append(accepted, json_array_get(names, i));
-    if (json_equal(accepted, stop_requests_find(f, n)))
+    if (find_request(f, n))
         return;
     if (!f->stop_requests)
         f->stop_requests = json_object();
-    json_object_set_new(f->stop_requests, n->name,
-                        json_pack("{s:s, s:O}", "instance", n->instance, "accepted", accepted));
+    json_object_set_new(f->stop_requests, n->name, json_pack("{s:s}", "instance", n->instance));
     marks_add_node(f->store, n);
 }
 
 err_t stop_requests_take_report(struct fleet *f, struct node *n, const json_t *report, struct why *reterr)
 {
-    const json_t *request = json_object_get(report, STOP_REQUEST);
-
-    if (request) {
-        keep_request(f, n, json_object_get(request, "accepted"));
+    if (json_is_true(json_object_get(report, STOP_REQUEST))) {
+        keep_request(f, n);
         return ERR_OK;
     }
     json_object_del(f->stop_requests, n->name);

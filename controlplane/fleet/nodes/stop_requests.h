@@ -10,8 +10,7 @@ struct fleet;
 
 /* Without a request, ends the maintenance that one has started. An error means that the store is broken. */
 err_t stop_requests_take_report(struct fleet *f, struct node *n, const json_t *report, struct why *reterr);
-/* Returns the accepted names of the node's request, borrowed, or NULL if it has none. */
-const json_t *stop_requests_find(const struct fleet *f, const struct node *n);
+bool stop_requests_is_pending(const struct fleet *f, const struct node *n);
 /* Sends the verdict to the agent if it has a request, and the verdict is new. */
 void stop_requests_set_verdict(struct fleet *f, const struct node *n, bool is_granted, const char *reason);
 void stop_requests_answer_poll(const struct fleet *f, const struct node *n, json_t *answer);

@@ -71,8 +71,8 @@ list_nodes() {
 # check_nodes NODE...: fails with the reason unless the clusters can spare any one of them.
 check_nodes() {
     local accepted node
-    accepted=$(klamm cluster list -o json | jq -r --rawfile names /chart/accept-unavailable '
-        map(.clusterName) as $clusters | $names | split("\n")[] | select(split("/")[0] | IN($clusters[])) |
+    accepted=$(klamm cluster list -o json | jq -r '
+        map(.clusterName) as $clusters | env.ACCEPTED | split(" ")[] | select(split("/")[0] | IN($clusters[])) |
         "--accept-unavailable \(.)"')
     for node; do
         # shellcheck disable=SC2086 # the options are words

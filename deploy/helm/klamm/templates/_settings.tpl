@@ -13,6 +13,7 @@ rest: {listen: "0.0.0.0:8443"}
 agents:
   listen: 0.0.0.0:8444
   urls: ["https://{{ $name }}-control.{{ $domain }}:8444"]
+  accept_unavailable: {{ toJson .Values.acceptUnavailable }}
   lost_after: never {{- /* Kubernetes brings a lost pod back under the same name. */}}
 credentials: [{access_key_id: "@KEY@", secret_file: /tmp/admin-secret}]
 brokers: {network: host, ports: {{ .Values.nodes.firstPort }}-32767}

@@ -2,7 +2,6 @@ apiVersion: v1
 kind: ConfigMap
 metadata: {{- include "klamm.metadata" (list . "-chart" "control") | nindent 2 }}
 data:
-  accept-unavailable: {{ join "\n" .Values.acceptUnavailable | quote }}
   {{- /* A checkout on Windows may have CRLF line endings. */}}
   {{- range $path, $_ := .Files.Glob "scripts/*" }}
   {{ base $path }}: | {{- $.Files.Get $path | replace "\r" "" | nindent 4 }}

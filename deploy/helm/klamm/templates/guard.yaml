@@ -31,7 +31,9 @@ spec:
         - name: guard
           {{- include "klamm.container" . | nindent 10 }}
           command: [catatonit, --, /chart/guard.sh]
-          env: {{- include "klamm.adminEnv" . | nindent 12 }}
+          env:
+            {{- include "klamm.adminEnv" . | nindent 12 }}
+            - {name: ACCEPTED, value: {{ join " " .Values.acceptUnavailable | quote }}}
           readinessProbe:
             exec: {command: [sh, -c, "find /tmp/safe -mmin -2 | grep -q ."]}
             periodSeconds: 3

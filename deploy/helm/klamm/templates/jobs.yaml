@@ -66,6 +66,7 @@ spec:
           command: [catatonit, -g, --, sh, -c, /chart/rollout.sh && /chart/setup.sh]
           env:
             {{- include "klamm.adminEnv" . | nindent 12 }}
+            - {name: ACCEPTED, value: {{ join " " .Values.acceptUnavailable | quote }}}
             - {name: RELEASE, value: {{ quote .Release.Name }}}
             - {name: PROMETHEUS, value: {{ quote .Values.prometheus.enabled }}}
             {{- with .Values.firstCluster }}
