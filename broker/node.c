@@ -8,6 +8,7 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -76,14 +77,47 @@ struct node {
     struct node_access *access;
     struct loop_watch signals;
     struct loop_timer failure;
+    struct loop_timer stop_timer;
+    int64_t stop_wait_ms; /* 0: not set */
 };
 
 static void stop(struct node *n)
 {
+    if (n->stop_wait_ms)
+        loop_timer_in(n->b.loop, &n->stop_timer, n->stop_wait_ms);
     if (n->b.config->broker)
         life_stop(&n->b);
     else
         loop_stop(n->b.loop);
+}
+
+/* Acts as a second signal, which container engines do not send before they kill the process. */
+static void end_stop_wait(struct loop_timer *t)
+{
+    struct node *n = container_of(t, struct node, stop_timer);
+
+    if (n->b.life.state != LIFE_STOPPING)
+        return;
+    log_event(LOG_WARN, "controlled_shutdown_timed_out", "reason=\"%s\"",
+              "no controller confirmed the shutdown within KLAMM_STOP_WAIT_SECONDS");
+    life_stop(&n->b);
+}
+
+static err_t read_stop_wait(struct node *n, struct why *reterr)
+{
+    const char *text = getenv("KLAMM_STOP_WAIT_SECONDS");
+    char *end;
+    long seconds;
+
+    if (!text || !*text)
+        return ERR_OK;
+    seconds = strtol(text, &end, 10);
+    if (end[strspn(end, " \r")] || seconds < 1 || seconds > LIFE_STOP_MS_MAX / 1000)
+        return why(reterr, ERR_INVALID, "KLAMM_STOP_WAIT_SECONDS must be a number from 1 to %d",
+                   LIFE_STOP_MS_MAX / 1000);
+    n->stop_wait_ms = seconds * 1000;
+    n->stop_timer.fire = end_stop_wait;
+    return ERR_OK;
 }
 
 static void on_signal(struct loop_watch *w, uint32_t events)
@@ -107,6 +141,8 @@ static err_t catch_signals(struct node *n, struct why *reterr)
 {
     sigset_t set;
 
+    if (read_stop_wait(n, reterr))
+        return ERR_INVALID;
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
@@ -578,6 +614,7 @@ static void stop_broker(struct broker *b)
     b->share_sessions = share_sessions_free(b->share_sessions);
     b->observer = observer_free(b->observer);
     loop_timer_clear(b->loop, &b->life_timer);
+    loop_timer_clear(b->loop, &b->slow_start_timer);
     b->moving = moving_free(b->moving, &clean);
     b->cleaning = cleaning_free(b->cleaning); /* looks at the flushers */
     flushing_stop(b);
@@ -709,6 +746,7 @@ int broker_run(const struct config *c)
     n.beats = node_beats_free(n.beats);
     stop_broker(&n.b);
     loop_timer_clear(loop, &n.failure);
+    loop_timer_clear(loop, &n.stop_timer);
     controller_stop(n.controller);
     authorizer_free(n.controller_authorizer);
     node_tls_stop(&n.b);

@@ -27,6 +27,11 @@ static void back_off(struct observer *o)
         o->backoff_ms = backoff_next_ms(o->backoff_ms, OBSERVER_BACKOFF_MIN_MS, OBSERVER_BACKOFF_MAX_MS);
 }
 
+static void record_failure(struct observer *o, const char *reason)
+{
+    (void)why(&o->failure, ERR_IO, "controller %s:%u: %s", o->peer_host, o->link.port, reason);
+}
+
 static void works(struct observer *o)
 {
     o->backoff_ms = OBSERVER_BACKOFF_MIN_MS;
@@ -87,6 +92,7 @@ static void down(void *ctx)
 {
     struct observer *o = of(ctx);
 
+    record_failure(o, o->link.reason.text);
     if (o->link.error == ERR_TIMEOUT && is_leader(o, o->peer_host, o->link.port))
         o->silent_until_ms = loop_now_ms(o->o.loop) + OBSERVER_SILENT_MS;
     back_off(o);
@@ -143,6 +149,7 @@ static void on_partition(struct observer *o, const struct kf_fetch_response *m,
 
     learn(o, p->current_leader.leader_id, p->current_leader.leader_epoch, m);
     if (p->error_code) {
+        record_failure(o, o->leader < 0 ? "the quorum has no leader" : kf_error_name(p->error_code));
         if (p->error_code == KF_ERR_FENCED_LEADER_EPOCH && o->leader_host &&
             o->link.port == o->leader_port && strcmp(o->peer_host, o->leader_host) == 0)
             ask(o); /* the epoch is right now */
@@ -153,6 +160,7 @@ static void on_partition(struct observer *o, const struct kf_fetch_response *m,
     if (!o->leader_host && o->leader >= 0)
         adopt(o, o->leader, o->epoch, o->peer_host, strlen(o->peer_host), o->link.port);
     works(o);
+    o->failure.text[0] = '\0';
     if (p->diverging_epoch.end_offset >= 0) {
         observer_truncate(o, p->diverging_epoch.epoch, p->diverging_epoch.end_offset);
     } else if (p->snapshot_id.end_offset >= 0) {
@@ -178,6 +186,8 @@ static void on_fetch(void *ctx, err_t e, const void *msg, int16_t version)
     const struct kf_fetch_response *m = msg;
 
     (void)version;
+    if (e == ERR_OK && m->error_code)
+        record_failure(o, kf_error_name(m->error_code));
     if (e == ERR_OK && m->error_code == 0 && m->responses_n == 1 &&
         m->responses[0].partitions_n == 1)
         on_partition(o, m, &m->responses[0].partitions[0]);
@@ -405,6 +415,11 @@ struct observer *observer_free(struct observer *o)
 int64_t observer_current_ms(const struct observer *o)
 {
     return o->current_ms;
+}
+
+const char *observer_get_failure(const struct observer *o)
+{
+    return o->failure.text;
 }
 
 int16_t observer_kraft_version(const struct observer *o)

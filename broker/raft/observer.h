@@ -92,6 +92,8 @@ DEFINE_OWNED(observer)
 /* When (loop_now_ms) the last fetch was sent whose answer left out nothing that its leader knew to be
  * committed: of what it had committed before nothing is missing here. INT64_MIN: never yet. */
 int64_t observer_current_ms(const struct observer *o);
+/* The address and error of the last failed attempt to fetch; empty if a fetch has succeeded since. */
+const char *observer_get_failure(const struct observer *o);
 /* The finalized kraft.version, which no metadata record tells; 0 until a control record says more. */
 int16_t observer_kraft_version(const struct observer *o);
 

@@ -29,6 +29,7 @@ struct observer {
     char *peer_host; /* owns link.host */
     unsigned next_server;
     unsigned failures; /* since something worked */
+    struct why failure; /* observer_get_failure */
     bool dead;
     int64_t backoff_ms;
 

@@ -14,7 +14,7 @@
 #include "common/fs.h"
 #include "common/log.h"
 
-enum { CALL_MS_MAX = 4500 };
+enum { CALL_MS_MAX = 4500, SLOW_START_MS = 8000 /* longer than an election */ };
 
 static void carry_out(struct broker *b, unsigned effects);
 
@@ -289,6 +289,16 @@ static void serve_when_listed(struct broker *b)
         listener_resume(b->listeners[i]);
 }
 
+static void report_slow_start(struct loop_timer *t)
+{
+    struct broker *b = container_of(t, struct broker, slow_start_timer);
+    const char *failure = observer_get_failure(b->observer);
+
+    if (b->life.state == LIFE_FOLLOWING && *failure)
+        log_event(LOG_WARN, "controller_unavailable", "node=%d reason=\"%s\" hint=\"%s\"", b->config->node_id,
+                  failure, "check controller.quorum.voters or controller.quorum.bootstrap.servers");
+}
+
 static void carry_out(struct broker *b, unsigned effects)
 {
     if (effects & LIFE_SEND_REGISTRATION)
@@ -302,10 +312,12 @@ static void carry_out(struct broker *b, unsigned effects)
         serve_when_listed(b);
     }
     if (effects & LIFE_GIVE_UP) {
+        const char *failure = observer_get_failure(b->observer);
+
         log_event(LOG_ERROR, "broker_gave_up",
                   "node=%d reason=\"the broker could not register with the controller within "
-                  "initial.broker.registration.timeout.ms\"",
-                  b->config->node_id);
+                  "initial.broker.registration.timeout.ms\" cause=\"%s\"",
+                  b->config->node_id, *failure ? failure : "see the earlier messages");
         b->exit_code = 1;
     }
     if (effects & LIFE_QUIT)
@@ -321,6 +333,8 @@ void life_begin(struct broker *b)
     if (!uuid_is_zero(&last.asking))
         b->incarnation = last.asking;
     b->life_timer.fire = on_timer;
+    b->slow_start_timer.fire = report_slow_start;
+    loop_timer_in(b->loop, &b->slow_start_timer, SLOW_START_MS);
     lifecycle_init(&b->life, loop_now_ms(b->loop), config_int(b->config, "broker.heartbeat.interval.ms"),
                    config_int(b->config, "broker.session.timeout.ms"),
                    config_int(b->config, "initial.broker.registration.timeout.ms"),

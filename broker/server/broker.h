@@ -146,6 +146,7 @@ struct broker {
     struct producer_ids producer_ids;
     struct lifecycle life;
     struct loop_timer life_timer;
+    struct loop_timer slow_start_timer;
     bool serve_due;             /* unfenced; the listeners wait for the record of it */
     struct arena life_arena;    /* the registration or heartbeat under way */
     struct uuid incarnation;    /* of this process */

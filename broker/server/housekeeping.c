@@ -155,18 +155,25 @@ static void eviction_due(struct loop_timer *t)
 static void look_at_space(struct housekeeping *h)
 {
     bool refusing = false;
-    int64_t room, total;
 
     h->space_looked_ms = loop_now_ms(h->b->loop);
     h->appended = 0;
     schedule_eviction(h);
     for (unsigned i = 0; i < h->b->dirs_n; i++) {
-        (void)log_dir_space_check(h->b->dirs[i].dir, &room, &total);
-        refusing |= log_dir_no_space(h->b->dirs[i].dir);
+        struct log_dir *d = h->b->dirs[i].dir;
+        int64_t free_bytes = -1;
+
+        (void)log_dir_space_check(d, &free_bytes, NULL);
+        if (!log_dir_no_space(d))
+            continue;
+        refusing = true;
+        if (!h->refusing)
+            log_event(LOG_WARN, "produce_refused",
+                      "reason=\"free space of the volume\" dir=\"%s\" free_bytes=%lld min_free_bytes=%lld",
+                      log_dir_path(d), (long long)free_bytes, (long long)log_dir_get_space_floor(d));
     }
-    if (refusing != h->refusing)
-        log_event(refusing ? LOG_WARN : LOG_INFO, refusing ? "produce_refused" : "produce_resumed",
-                  "reason=\"free space of the volume\"");
+    if (h->refusing && !refusing)
+        log_event(LOG_INFO, "produce_resumed", "reason=\"free space of the volume\"");
     h->refusing = refusing;
     if (!refusing)
         return;

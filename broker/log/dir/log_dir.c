@@ -642,6 +642,11 @@ err_t log_dir_space(struct log_dir *d, int64_t *ret_free, int64_t *ret_total)
     return log_dir_space_check(d, ret_free, ret_total);
 }
 
+int64_t log_dir_get_space_floor(const struct log_dir *d)
+{
+    return d->floor;
+}
+
 bool log_dir_no_space(const struct log_dir *d)
 {
     return __atomic_load_n(&d->no_space, __ATOMIC_ACQUIRE);

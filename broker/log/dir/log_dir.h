@@ -130,6 +130,7 @@ bool log_dir_sweep(struct log_dir *d, int64_t now_ms);
 err_t log_dir_space_check(struct log_dir *d, int64_t *ret_free, int64_t *ret_total);
 /* The same for whoever is told it as a figure: the logs are counted, however far the limit is. */
 err_t log_dir_space(struct log_dir *d, int64_t *ret_free, int64_t *ret_total);
+int64_t log_dir_get_space_floor(const struct log_dir *d);
 bool log_dir_no_space(const struct log_dir *d);
 
 #endif
