@@ -16,12 +16,23 @@ char *dev_path(const struct dev *d, const char *name)
     return mem_printf("%s/%s", d->dir, name);
 }
 
+/* Call this while errno still describes the failure. */
+static int report_file_error(const char *prefix, const char *path, err_t e)
+{
+    if (e != ERR_IO || errno != EACCES)
+        return cli_fail(CLI_USAGE, "%s%s: %s", prefix, path, fs_error_text(e));
+    return cli_fail(CLI_USAGE,
+                    "%s%s: permission denied for UID %u; run as the owner of the data directory, or use "
+                    "`chown -R %u` on that directory or its volume",
+                    prefix, path, geteuid(), geteuid());
+}
+
 int dev_write_file(const struct dev *d, const char *name, struct slice text)
 {
     OWNED_MEM char *path = dev_path(d, name);
     err_t e = fs_replace(fs_posix(), path, text, 0600);
 
-    return e ? cli_fail(CLI_USAGE, "%s: %s", path, err_text(e)) : CLI_OK;
+    return e ? report_file_error("", path, e) : CLI_OK;
 }
 
 char *dev_quoted(const char *text)
@@ -63,7 +74,7 @@ static int open_dir(struct dev *d, const char *given)
         e = fs_mkdirs(fs_posix(), path, 0700);
     }
     if (e)
-        return cli_fail(CLI_USAGE, "--data-dir: %s: %s", given, err_text(e));
+        return report_file_error("--data-dir: ", given, e);
     d->dir = realpath(given, NULL);
     return d->dir ? check_dir(d->dir)
                   : cli_fail(CLI_USAGE, "--data-dir: %s: %s", given, strerror(errno));
@@ -77,7 +88,8 @@ static int take_lock(struct dev *d)
 
     d->lock_fd = open(path, O_CREAT | O_RDWR | O_CLOEXEC, 0600);
     if (d->lock_fd < 0)
-        return cli_fail(CLI_USAGE, "%s: %s", path, strerror(errno));
+        return errno == EACCES ? report_file_error("", path, ERR_IO)
+                               : cli_fail(CLI_USAGE, "%s: %s", path, strerror(errno));
     if (fcntl(d->lock_fd, F_SETLK, &whole))
         return cli_fail(CLI_REFUSED,
                         "another `klamm dev` is running in %s: stop it, or use a different --data-dir",
@@ -156,6 +168,8 @@ static int load_settings(const struct dev *d, json_t **ret)
     OWNED_MEM char *path = dev_path(d, "dev.json");
     json_error_t error;
 
+    if (access(path, R_OK) && errno == EACCES)
+        return report_file_error("", path, ERR_IO);
     *ret = json_load_file(path, 0, &error);
     return json_is_object(*ret) || !fs_exists(path)
                ? CLI_OK
@@ -181,6 +195,8 @@ static int choose_settings(struct dev *d, const struct args *args)
         code = choose(args, saved, "cluster", "dev", &d->cluster);
     if (!code)
         code = split_zones(d);
+    if (!code && !saved && (d->zones_n < 2 || d->zones_n > 3))
+        code = cli_fail(CLI_USAGE, "--zones (KLAMM_DEV_ZONES): '%s' must list two or three zones", d->zones);
     if (!code)
         code = check_network(d);
     d->brokers = d->zones_n;
