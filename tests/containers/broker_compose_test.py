@@ -86,6 +86,9 @@ def three_nodes_survive_the_loss_of_one_and_the_replacement_of_all():
         until(lambda: run_inside("--describe", "--under-replicated-partitions").count("orders") == 3, 30,
               "the stopped broker has left the ISRs")
         produce(RECORDS[50:])
+        for node in "kafka-2", "kafka-1":  # the last one has no quorum
+            compose(file, "stop", "--timeout", 60, node)
+            assert inspect(f"three-nodes-{node}-1")["State"]["ExitCode"] == 0
         compose(file, "down")
         start_services(file)
         assert consume() == RECORDS

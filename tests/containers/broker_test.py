@@ -1,4 +1,5 @@
 """The image klamm-broker follows the conventions of apache/kafka."""
+import re
 import tempfile
 from pathlib import Path
 
@@ -54,9 +55,54 @@ def the_log_directory_follows_the_mounts():
         with run_container("-v", f"{directory}:{target}", IMAGE) as container:
             wait_until_healthy(container)
             assert (directory / below / "meta.properties").exists()
+            assert "not in /var/lib/kafka/data" in read_logs(container)
     with run_container("-v", f"{create_directory(0o755)}:/var/lib/kafka/data", IMAGE) as container:
         wait_until_healthy(container)
         assert "is lost when the container is removed" in read_logs(container)
+
+
+def a_volume_that_may_hold_data_is_never_skipped():
+    used = create_directory(0o755)
+    (used / "orders-0").mkdir()
+    hidden = f"--volume={create_directory(0o700)}:/var/lib/kafka/data"
+    for mounts in ([hidden], [hidden, f"--volume={create_directory(0o777)}:/tmp"],
+                   [f"--volume={used}:/var/lib/kafka/data"],
+                   [f"--volume={create_directory(0o755)}:/tmp/kraft-combined-logs"]):
+        assert "chown -R 1000" in run_to_failure(*mounts, IMAGE)
+
+
+def a_small_volume_reports_the_reserve():
+    with run_container("--tmpfs", "/var/lib/kafka/data:size=64m,mode=1777", "-p", "9092:9092", IMAGE) as container:
+        def is_write_refused():
+            run_command("kcat", "-b", "127.0.0.1:9092", "-Xbroker.address.family=v4", "-Xmessage.timeout.ms=3000",
+                        "-P", "-t", "orders", stdin="record", check=False)
+            return "min_free_bytes=67108864" in read_logs(container)
+        wait_until_healthy(container)
+        until(is_write_refused, 10, "the broker logs its reserve")
+        assert 'dir="/var/lib/kafka/data" free_bytes=6' in read_logs(container) and is_healthy(container)
+
+
+def a_wrong_controller_address_is_reported():
+    variables = NODE | {"CONTROLLER_QUORUM_VOTERS": "1@localhost:9099", "INITIAL_BROKER_REGISTRATION_TIMEOUT_MS": 10000,
+                        "LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093"}
+    log = run_to_failure(*format_variables(variables), IMAGE)
+    for event in "controller_unavailable", "broker_gave_up":
+        assert re.search(f"{event} .*localhost:9099.*refused", log), log
+    variables |= {"CONTROLLER_QUORUM_VOTERS": "1@missing.invalid:9093", "INITIAL_BROKER_REGISTRATION_TIMEOUT_MS": 4000}
+    log = run_to_failure("--network=host", *format_variables(variables), IMAGE)
+    assert re.search("broker_gave_up .*missing.invalid:9093.*resol", log), log
+
+
+def warnings_match_the_input():
+    file = create_directory(0o755) / "server.properties"
+    file.write_text("process.roles=broker")
+    file.chmod(0o644)
+
+    def configure(*options):
+        return podman("run", "--rm", *options, IMAGE, "/etc/kafka/docker/configure").stderr
+    assert "is not read" not in configure("-v", f"{file}:/etc/kafka/docker/server.properties")
+    assert "is not read" in configure("-v", f"{file}:/opt/kafka/config/server.properties")
+    assert "contains quotes" in configure("-e", 'KAFKA_OPTS="-Da=b"')
 
 
 def variables_that_are_not_properties_keep_the_defaults():
@@ -70,6 +116,7 @@ def variables_that_are_not_properties_keep_the_defaults():
         assert "KAFKA_HEAP_OPTS has no effect" in log and "broker_running" not in log and " WARN " not in log
         script = "whoami && nc -z localhost 9092 && netstat -ltn | grep -q 9092 && ! ps -o stat | grep Z"
         assert podman("exec", container, "sh", "-c", script).stdout == "appuser\n"
+        podman("exec", container, "sh", "-ec", "pgrep -f kafka; pkill -0 klamm; ip address; nslookup --help; vi --help")
 
 
 def variables_override_the_mounted_file():
@@ -111,6 +158,9 @@ def a_broker_is_ready_only_once_it_serves():
             assert not is_healthy(broker)
             podman("stop", "--time", 60, controller)
             assert inspect(controller)["State"]["ExitCode"] == 0
+        podman("kill", "--signal", "CONT", broker)
+        podman("stop", "--time", 60, broker)  # without a quorum
+        assert inspect(broker)["State"]["ExitCode"] == 0 and "controlled_shutdown_timed_out" in read_logs(broker)
 
 
 def a_custom_command_formats_and_starts_the_node():
@@ -122,6 +172,7 @@ def a_custom_command_formats_and_starts_the_node():
 
 
 def failures_name_their_cause():
+    assert "KLAMM_STOP_WAIT_SECONDS" in run_to_failure("-e", "KLAMM_STOP_WAIT_SECONDS=soon", IMAGE)
     assert "has no Java" in run_to_failure(IMAGE, "/opt/kafka/bin/kafka-console-consumer.sh")
     assert "KAFKA_PROCESS_ROLES" in run_to_failure("-e", "KAFKA_NUM_PARTITIONS=3", IMAGE)
     assert "ZooKeeper is not supported" in run_to_failure("-e", "KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181", IMAGE,
@@ -134,4 +185,5 @@ if __name__ == "__main__":
     run([any_user_stops_cleanly_and_keeps_the_data, the_log_directory_follows_the_mounts,
          variables_that_are_not_properties_keep_the_defaults, variables_override_the_mounted_file,
          a_broker_is_ready_only_once_it_serves, a_custom_command_formats_and_starts_the_node,
-         failures_name_their_cause])
+         failures_name_their_cause, a_volume_that_may_hold_data_is_never_skipped, a_small_volume_reports_the_reserve,
+         a_wrong_controller_address_is_reported, warnings_match_the_input])

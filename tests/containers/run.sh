@@ -19,6 +19,17 @@ fetch_testcontainers() {
     cp testcontainers-java/pom.xml "$directory/jars"
 }
 
+# Installing the package would start a daemon on the machine.
+unpack_docker() {
+    directory=../../build/tools/docker-debian
+    [ ! -d $directory ] || return 0
+    download=$(mktemp -d $directory-XXXXXX)
+    (cd "$download" && apt-get download -qq docker.io && dpkg -x docker.io_*.deb root)
+    mv -T "$download/root" $directory
+    rm -r "$download"
+}
+
+case ${1:-} in "" | *page_commands.py) unpack_docker ;; esac
 case ${1:-} in "" | *testcontainers_test.py) fetch_testcontainers ;; esac
 if [ $# -gt 0 ]; then
     ./images.sh

@@ -227,6 +227,31 @@ def the_compose_file_serves_the_host_and_other_services():
         compose(file, "down", "--volumes")
 
 
+def failures_name_their_cause():
+    volume = Path(tempfile.mkdtemp(dir="/var/lib"))
+    settings = volume / "dev/dev.json"
+
+    def run_to_failure(*options):
+        done = podman("run", "--rm", "--timeout", 60, "-v", f"{volume}:/var/lib/klamm", load_image("klamm"), *options,
+                      check=False)
+        assert done.returncode != 0, done
+        return done.stderr
+    assert re.search("permission denied for UID 1000.*chown -R 1000", run_to_failure())
+    os.chown(volume, 1000, 1000)
+    assert "KLAMM_DEV_ZONES" in run_to_failure("--zones", "a") and not settings.exists()
+    settings.touch(0o600)
+    assert "dev.json: permission denied for UID 1000" in run_to_failure("klamm", "dev")
+
+
+def a_second_container_uses_other_ports():
+    with run_container("-e", "KLAMM_DEV_PORT=9298", "-e", "KLAMM_DEV_BROKER_PORTS=21000-21191", "-p",
+                       "127.0.0.1:9298:9298", "-p", "127.0.0.1:21000-21191:21000-21191", load_image("klamm"),
+                       "--secure") as container:
+        wait_until_healthy(container)
+        assert "localhost:21" in klamm(container, "bootstrap", "dev", "--kind", "scram")
+        assert Client().kcat("-L", "-b", "127.0.0.1:21048").count(" at localhost:21") == 3
+
+
 if __name__ == "__main__":
     for variable in [name for name in os.environ if name.startswith(("AWS_", "KLAMM_DEV_"))]:
         del os.environ[variable]
@@ -234,4 +259,5 @@ if __name__ == "__main__":
     run([the_commands_of_the_guide_work, a_cluster_serves_the_host_and_containers_and_survives_replacement,
          a_browser_signs_in_and_metrics_stay_private, any_user_can_run_it_and_the_health_check_follows_the_processes,
          a_cluster_without_ports_says_so_and_starts_with_a_larger_range,
-         the_compose_file_serves_the_host_and_other_services])
+         the_compose_file_serves_the_host_and_other_services, failures_name_their_cause,
+         a_second_container_uses_other_ports])
