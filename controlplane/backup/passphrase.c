@@ -26,8 +26,10 @@ static err_t check(struct slice text, const char *where, struct buf *ret, struct
 static err_t from_file(const char *path, struct buf *ret, struct why *reterr)
 {
     OWNED_BUF text = { 0 };
-    err_t e = fs_read_all(fs_posix(), path, (size_t)2 * PASSPHRASE_BYTES_MAX, &text);
+    err_t e;
 
+    (void)buf_reserve(&text, 1 << 16); /* a buffer that grew would leave a copy behind */
+    e = fs_read_proc(path, (size_t)2 * PASSPHRASE_BYTES_MAX, &text); /* it may be a pipe */
     e = e ? why(reterr, e, "--passphrase-file %s: %s", path, fs_error_text(e))
           : check(buf_slice(&text), path, ret, reterr);
     OPENSSL_cleanse(text.p, text.capacity);

@@ -120,7 +120,8 @@ def what_is_wrong_with_a_backup_is_named_and_nothing_is_restored() -> None:
             assert refused.returncode == 1 and reason in refused.stderr, refused
         (parts.dir / "wrong").write_text("wrong horse battery\n")
         refused = subprocess.run([parts.build / "klammd", "restore", backup, "--config", parts.dir / "klammd.yaml",
-                                  "--passphrase-file", parts.dir / "wrong"], capture_output=True, text=True, check=False)
+                                  "--passphrase-file", "/dev/stdin"], input=(parts.dir / "wrong").read_text(),
+                                 capture_output=True, text=True, check=False)
         assert refused.returncode == 1 and "wrong passphrase" in refused.stderr, refused
         assert not (parts.dir / "klammd.yaml").exists() and not (parts.dir / "klammd/klammd.db").exists()
         parts.restore(backup)
