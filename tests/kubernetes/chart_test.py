@@ -88,6 +88,7 @@ def evictions_and_upgrades_fail_no_delivery():
         with Load(r.read_client_settings(), "upgraded") as upgraded:
             assert "cannot change" in get_refusal(r.apply, {"region": "eu-west-1"})
             assert "unknown setting" in get_refusal(r.apply, {"controlPlane.settings.read_record": True})
+            assert "Expand the claims" in get_refusal(r.apply, {"nodes.storage.size": "30Gi"})
             get_refusal(r.apply, {"image.tag": "missing", "image.pullPolicy": "Never"}, "10s")
             assert r.wait_until_ready() == pods
 
@@ -102,6 +103,11 @@ def evictions_and_upgrades_fail_no_delivery():
             r.apply({"image.tag": "newer", "acceptUnavailable": ["orders/scratch", "gone"]})
             for pod in r.wait_until_ready():
                 r.kubectl("exec", pod, "--", "test", "-e", "/newer")
+
+        r.kubectl("scale", "statefulset/klamm-us-east-1a", "--replicas=2")
+        r.wait_for_log("klamm-us-east-1a-1", "nodes.perZone", "-c", "join")
+        os.kill(max(find_processes("klamm-agent\0--data-dir")), signal.SIGSTOP)
+        until(lambda: set(NODES) - set(r.list_ready()), 60, "the frozen agent is not ready", 2)
     return f"evicted: {evicted}; upgraded: {upgraded}"
 
 
@@ -111,7 +117,13 @@ def outside_clients_follow_a_drain_and_a_restore():
             settings = [f"-X{key}={value}" for key, value in r.read_client_settings().items()]
             return run_command(*cluster.outside, "timeout", 60, "kcat", *settings, "-t", "greetings", *args, **options)
 
+        get_refusal(r.apply, {"firstCluster.instanceType": "kafka.m5.4xlarge"}, "10s")
+        r.wait_for_log("job/klamm-rollout", "vCPU")
+        r.kubectl("delete", "job/klamm-rollout", "--cascade=foreground")
+        r.klamm("cluster", "delete", "orders")
         r.apply()
+        get_refusal(r.apply, {"nodes.service.host": "typo.outside.svc.cluster.local"}, "30s")
+        r.wait_for_log("job/klamm-rollout", "to resolve")
         r.apply({"nodes.service.type": "NodePort", "nodes.perZone": 2})
         until(lambda: ".svc." not in r.read_client_settings()["bootstrap.servers"], 60, "new names", 2)
         r.klamm("topic", "create", "orders", "greetings", "--partitions", "3")
@@ -131,12 +143,14 @@ def outside_clients_follow_a_drain_and_a_restore():
         r.kubectl("exec", "-i", CONTROL, "--", "klammd", "backup", "/data/backup", "--config", "/tmp/klammd.yaml",
                   "--passphrase-file", "/dev/stdin", **passphrase)
         r.kubectl("cp", f"{CONTROL}:/data/backup", r.dir / "backup")
+        r.klamm("ca", "rotate")
+        r.klamm("ca", "retire")
         r.lose_volume(CONTROL)
         r.wait_for_log(CONTROL, "restore a backup")
         r.kubectl("cp", r.dir / "backup", f"{CONTROL}:/data/backup")
         r.kubectl("exec", "-i", CONTROL, "--", "/chart/restore.sh", "/data/backup", "--passphrase-file", "/dev/stdin",
                   **passphrase)
-        r.kubectl("delete", "pod", second, "--timeout=4m")
+        r.kubectl("delete", "pod", "-l", "app.kubernetes.io/component=node", "--now")
         r.wait_until_ready()
         assert run_kcat("-C", "-e", "-q") == "hello\n" * 3
     return str(drained)
@@ -168,6 +182,8 @@ def standbys_are_added_and_removed():
         assert "must be healthy" in get_refusal(r.apply, values | wrong)
         r.apply(values)
         wait_for_standbys(r)
+        get_refusal(r.apply, {"controlPlane.etcd.prefix": "/other"}, "60s")
+        assert r.kubectl("logs", "job/klamm-rollout").count("replacing klamm-control") == 1
         r.apply({"controlPlane.replicas": 1})
         r.wait_until_ready()
         single = {"controlPlane.etcd": {}}

@@ -42,7 +42,8 @@ def mistakes_are_refused_by_name():
     for value, message in [("nodes.replicas=2", "replicas"), ("controlPlane.replicas=3", "etcd.endpoints"),
                            ("nodes.service.type=LoadBalancer", "{pod}"), ("objectStore.bucket=b", "endpoint"),
                            ("nodes.service.type=NodePort,nodes.perZone=7", "enough for 20 nodes"),
-                           ("zones[0].name=a,zones[1].name=a", "repeated"), ("nodes.resources.limits=null", "limits"),
+                           ("zones[0].name=a,zones[1].name=a,zones[2].name=c", "repeated"),
+                           ("zones[0].name=a,zones[1].name=b", "zones"), ("nodes.resources.limits=null", "limits"),
                            ("controlPlane.settings.enforce_security_groups=true", "enforce_security_groups"),
                            ("controlPlane.settings.agents.lost_after=1m", "agents.lost_after")]:
         done = run_helm("template", "klamm", values=[value])

@@ -34,8 +34,10 @@ class Release:
     def __exit__(self, kind, *_):
         if kind:
             print(self.cluster.describe_failure(self.namespace))
+        # The kubelet does not shorten a grace period that has begun.
+        self.kubectl("delete", "statefulsets,jobs", "--all", "--cascade=orphan")
+        self.kubectl("delete", "pods", "--all", "--now")
         self.helm("uninstall", "klamm", "--ignore-not-found")
-        self.kubectl("delete", "jobs,pods", "--all", "--now")
 
     def kubectl(self, *args, **options):
         return kubectl("--namespace", self.namespace, *args, **options)

@@ -11,8 +11,8 @@ clusterDomain: cluster.local
 region: us-east-1 # fixed
 accountId: "123456789012" # fixed
 
-# Each zone has a StatefulSet of nodes. The names and their order are fixed. In production, give each zone a
-# nodeSelector such as {topology.kubernetes.io/zone: us-east-1a}.
+# Each zone has a StatefulSet of nodes. Three zones keep a quorum while one pod restarts. The names and their order are
+# fixed. In production, give each zone a nodeSelector such as {topology.kubernetes.io/zone: us-east-1a}.
 zones:
   - name: us-east-1a
   - name: us-east-1b
@@ -20,7 +20,7 @@ zones:
 
 admin:
   # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. By default, the chart generates one. Set this
-  # if you deploy the output of `helm template`, as Argo CD does, which would generate a new key every time.
+  # with tools such as Argo CD, which run `helm template` and would generate a new key every time.
   existingSecret: ""
 
 # Created by an installation or upgrade if no cluster has this name. Change it through the API afterwards: these

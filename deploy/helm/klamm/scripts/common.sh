@@ -55,7 +55,10 @@ patch_data() {
 read_secret() { call_kubernetes "secrets/$NAME-$1" | jq -r --arg key "$2" '.data[$key] // "" | @base64d'; }
 write_secret() { jq -R --arg key "$2" '{($key): @base64}' | patch_data "secrets/$NAME-$1"; }
 
-read_published() { call_kubernetes "configmaps/$NAME-client" | jq -r --arg key "$1" '.data[$key] // empty'; }
+read_published() {
+    call_kubernetes "configmaps/$NAME-client" | jq -r --arg key "$1" '.data[$key] // empty' ||
+        { echo "cannot read the ConfigMap $NAME-client; if it was deleted, run helm upgrade" >&2 && return 1; }
+}
 
 # Reads the API instead of a mounted ConfigMap, which can be a minute out of date.
 fetch_ca() {

@@ -35,7 +35,31 @@ join_installation() {
         --data-dir $data --no-start
 }
 
+# klammd has another CA if it was restored from before a rotation, or if it is a new installation.
+check_identity() {
+    local code=0
+    curl -s --max-time 5 --cacert $data/identity/ca.crt -o /dev/null "https://$NAME-control.$DOMAIN:8443/health" ||
+        code=$?
+    case $code in
+    0) if openssl x509 -checkend 0 -in $data/identity/agent.crt >/dev/null; then return; fi ;;
+    35 | 60) ;; # the TLS handshake or the verification has failed
+    *) echo "waiting for klammd" && return 1 ;;
+    esac
+    fetch_ca
+    list_nodes | jq -es 'any(.pod == env.HOSTNAME)' >/dev/null ||
+        { echo "this volume belongs to another installation; restore klammd's backup" && return 1; }
+    join_installation "$1"
+}
+
+check_service() {
+    getent hosts "$HOSTNAME.$DOMAIN." >/dev/null ||
+        { echo "$HOSTNAME.$DOMAIN does not resolve; check the values nodes.perZone and clusterDomain" && return 1; }
+}
+
 [ ! -e $data/removed ] || fail "this volume's node was removed; delete the claim data-$HOSTNAME and this pod"
-if [ ! -e $data/node.json ] || ! openssl x509 -checkend 0 -in $data/identity/agent.crt >/dev/null; then
+wait_for check_service
+if [ -e $data/node.json ]; then
+    wait_for check_identity "$1"
+else
     wait_for join_installation "$1"
 fi

@@ -8,5 +8,6 @@ if [ -e /data/klammd ]; then
     exit 1
 fi
 rm -rf /data/restored
-klammd restore "$@" --data-dir /data/restored
+klammd restore "$@" --data-dir /data/restored | sed 's|/data/restored|/data/klammd|; /^Next steps/,$d'
 mv -T /data/restored /data/klammd
+echo "klammd starts now. Repeat the changes that you made after the backup (docs/guides/backup.md)."

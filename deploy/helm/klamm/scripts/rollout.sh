@@ -21,6 +21,13 @@ survey_pods() {
             old: (.metadata.labels["controller-revision-hash"] != $set.status.updateRevision),
             running: any(.status.containerStatuses[]?; (.name | IN("agent", "klammd")) and .state.running),
             replicated: any(.spec.containers[]?.env[]?; .name == "SETTINGS" and (.value | contains("\netcd:"))),
+            renamed: ([., $set.spec.template | [.spec.containers[]?.args[]? | select(startswith("--advertise"))]] |
+                      .[0] != .[1]),
+            reason: first((select(.metadata.deletionTimestamp) | "it is terminating"),
+                          (.status.conditions[]? | select(.reason == "Unschedulable").message),
+                          ((.status.initContainerStatuses, .status.containerStatuses)[]? | .name as $container |
+                           .state.waiting | select(.message) | "\($container): \(.reason)"),
+                          "see `kubectl logs --all-containers \($name)` and `klamm node list`"),
             ready: any(.status.conditions[]?; .type == "Ready" and .status == "True")
         }' >/tmp/pods.json
 }
@@ -31,17 +38,28 @@ find_pod() {
     [ -n "$pod" ]
 }
 
+read_pod() { jq -r --arg pod "$pod" "select(.name == \$pod) | $1" /tmp/pods.json; }
+
 # The UID keeps this from deleting a successor of the pod.
 delete_pod() {
-    jq --arg pod "$pod" 'select(.name == $pod) | {preconditions: {uid}}' /tmp/pods.json |
+    read_pod '{preconditions: {uid}}' |
         call_kubernetes "pods/$pod" -X DELETE -H 'Content-Type: application/json' --data-binary @- >/dev/null
     echo "replacing $pod"
 }
 
 # The API may be down, or may not know a new administrator's key yet. Neither must prevent the replacement.
 replace_klammd() {
-    local leader
-    leader=$({ fetch_ca >&2 && klamm control status -o json; } 2>/dev/null | jq -r '.leader // empty') || true
+    local control leader absent
+    control=$({ fetch_ca >&2 && klamm control status -o json; } 2>/dev/null) || true
+    leader=$(jq -r '.leader // empty' <<<"$control")
+    # A klammd with wrong etcd settings is ready too, because it forwards calls to the leader.
+    absent=$(jq -r --slurpfile pods /tmp/pods.json '
+        [$pods[] | select(.component == "control" and (.old | not)).name] -
+        [select(.leader).members[] | select(.state | IN("LEADER", "STANDBY", "BLOCKED")).name] | .[]' <<<"$control")
+    if [ -n "$absent" ]; then
+        echo "waiting for $absent to join the leader; check controlPlane.etcd"
+        return
+    fi
     if ! find_pod ".component == \"control\" and .old and .name != \"$leader\""; then
         pod=$leader
         klamm control handover >/dev/null 2>&1 || true
@@ -50,7 +68,11 @@ replace_klammd() {
 }
 
 replace_node() {
-    local node
+    local node host=${SERVICE_HOST//"{pod}"/$pod}
+    if [ -n "$host" ] && [ "$(read_pod .renamed)" = true ] && ! getent ahosts "$host" >/dev/null; then
+        echo "waiting for $host to resolve, because clients will get that name"
+        return
+    fi
     fetch_ca
     node=$(list_nodes | jq -r --arg pod "$pod" 'select(.pod == $pod).name')
     check_nodes ${node:+"$node"}
@@ -65,11 +87,11 @@ take_step() {
     elif find_pod '.component == "control" and .old and (.changing or .ready and .replicated | not)'; then
         delete_pod
     elif find_pod '.component == "control" and (.changing or (.ready | not))'; then
-        echo "waiting for $pod"
+        echo "waiting for $pod: $(read_pod .reason)"
     elif find_pod '.component == "control" and .old'; then
         replace_klammd
     elif find_pod '.component != "guard" and (.changing or (.old or .ready | not))'; then
-        echo "waiting for $pod"
+        echo "waiting for $pod: $(read_pod .reason)"
     elif find_pod '.component == "node" and .old'; then
         replace_node
     elif ! find_pod '.old or .changing'; then

@@ -13,19 +13,20 @@ create_metrics_token() {
 
 create_cluster() {
     local state
-    state=$(klamm cluster list -o json | jq -r '.[] | select(.clusterName == env.CLUSTER).state')
-    # shellcheck disable=SC2086 # the options are words
+    state=$(klamm cluster list -o json |
+        jq -r '.[] | select(.clusterName == env.CLUSTER) | [.state, .stateInfo.message // empty] | join(": ")')
     case $state in
     "")
-        klamm cluster create "$CLUSTER" $CLUSTER_OPTIONS || {
-            [ $? = 3 ] || fail "cannot create the cluster $CLUSTER"
-            return 1
-        }
-        [ "$PROMETHEUS" = false ] || klamm cluster monitor "$CLUSTER" --jmx-exporter on --node-exporter on
+        touch /tmp/created
+        # shellcheck disable=SC2086 # the options are words
+        klamm cluster create "$CLUSTER" $CLUSTER_OPTIONS --no-wait || [ $? = 3 ] || fail "cannot create $CLUSTER"
         ;;
-    FAILED) fail "the cluster $CLUSTER has failed; run \`klamm cluster delete $CLUSTER\`, and upgrade again" ;;
-    CREATING | DELETING) echo "the cluster $CLUSTER is $state" && return 1 ;;
+    FAILED*) fail "$CLUSTER is $state. Run \`klamm cluster delete $CLUSTER\`, and upgrade again." ;;
+    CREATING:*) echo "$CLUSTER is $state. For other values, upgrade, and run \`klamm cluster delete $CLUSTER\`." ;;
+    CREATING | DELETING*) echo "$CLUSTER is $state" ;;
+    *) return ;;
     esac
+    return 1
 }
 
 check_published() {
@@ -38,5 +39,8 @@ wait_for fetch_ca
 [ "$PROMETHEUS" = false ] || wait_for create_metrics_token
 if [ -n "$CLUSTER" ]; then
     wait_for create_cluster
+    if [ "$PROMETHEUS" = true ] && [ -e /tmp/created ]; then
+        klamm cluster monitor "$CLUSTER" --jmx-exporter on --node-exporter on
+    fi
     wait_for check_published
 fi

@@ -29,3 +29,10 @@
 {{- if and .Values.prometheus.scrapeConfigs (not .Values.prometheus.enabled) }}
   {{- fail "prometheus.scrapeConfigs requires prometheus.enabled" }}
 {{- end }}
+{{- range $key, $suffix := dict "controlPlane" "control" "nodes" (first .Values.zones).name }}
+  {{- $set := lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $name "-" $suffix) }}
+  {{- $before := dig "metadata" "annotations" "klamm/storage" "" $set }}
+  {{- if and $before (ne $before (toJson (get $.Values $key).storage)) }}
+    {{- fail (print $key ".storage must stay " $before ". Expand the claims instead. To start over, uninstall the release and delete its claims.") }}
+  {{- end }}
+{{- end }}

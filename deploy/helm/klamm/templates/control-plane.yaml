@@ -4,6 +4,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "klamm.metadata" (list . "-control" "control") | nindent 2 }}
+  annotations: {klamm/storage: {{ toJson $values.storage | quote }}}
 spec:
   replicas: {{ $values.replicas }}
   serviceName: {{ $name }}-control
@@ -36,6 +37,12 @@ spec:
             httpGet: {scheme: HTTPS, port: api, path: /ready}
             periodSeconds: 3
             timeoutSeconds: 5
+          # Only a timeout counts, because nothing listens while the pod waits for etcd or for a restore.
+          livenessProbe:
+            exec: {command: [sh, -c, "curl -sk --max-time 10 https://localhost:8443/health; [ $? != 28 ]"]}
+            periodSeconds: 20
+            timeoutSeconds: 20
+            failureThreshold: 6
           resources: {{ toJson $values.resources }}
           volumeMounts:
             - {name: data, mountPath: /data}

@@ -67,6 +67,7 @@ spec:
           env:
             {{- include "klamm.adminEnv" . | nindent 12 }}
             - {name: ACCEPTED, value: {{ join " " .Values.acceptUnavailable | quote }}}
+            - {name: SERVICE_HOST, value: {{ quote .Values.nodes.service.host }}}
             - {name: RELEASE, value: {{ quote .Release.Name }}}
             - {name: PROMETHEUS, value: {{ quote .Values.prometheus.enabled }}}
             {{- with .Values.firstCluster }}
@@ -74,7 +75,7 @@ spec:
             - name: CLUSTER_OPTIONS
               value: >-
                 --instance-type {{ .instanceType }} --client-broker {{ .clientBroker }}
-                --brokers {{ mul .brokersPerZone (min 3 (len $.Values.zones)) }}
+                --brokers {{ mul .brokersPerZone 3 }}
                 {{- if hasPrefix "kafka." .instanceType }} --volume-gib {{ .volumeGiB }}{{ end }}
             {{- end }}
           resources: {{ include "klamm.smallResources" . }}

@@ -9,6 +9,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "klamm.metadata" (list $ (print "-" $zone.name) "node") | nindent 2 }}
+  annotations: {klamm/storage: {{ toJson $values.storage | quote }}}
 spec:
   replicas: {{ $values.perZone }}
   serviceName: {{ $name }}-{{ $zone.name }}
