@@ -221,6 +221,15 @@ static const char *either(const char *name, const char *other)
 }
 
 /* ERR_NOT_FOUND: no key is there. Half of one is refused: another key would be taken for it. */
+/* A variable from a Kubernetes Secret or a CRLF file often ends with a line break. */
+static void cut_line_break(char *text)
+{
+    size_t n = text ? strlen(text) : 0;
+
+    while (n && (text[n - 1] == '\n' || text[n - 1] == '\r'))
+        text[--n] = '\0';
+}
+
 static err_t from_environment(struct credentials **ret, struct why *reterr)
 {
     const char *key = environment("AWS_ACCESS_KEY_ID"),
@@ -233,6 +242,9 @@ static err_t from_environment(struct credentials **ret, struct why *reterr)
         return why(reterr, ERR_INVALID,
                    "AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not; set both or neither");
     *ret = credentials_new(key, secret, token);
+    cut_line_break((*ret)->access_key);
+    cut_line_break((*ret)->secret);
+    cut_line_break((*ret)->session_token);
     return ERR_OK;
 }
 

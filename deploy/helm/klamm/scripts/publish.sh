@@ -30,9 +30,11 @@ issue_standby_tokens() {
 }
 
 publish() {
+    local leader
     if grep -q '^etcd:' /tmp/klammd.yaml; then
         # Only the leader is certain to have current data.
-        [ "$(klamm control status -o json | jq -r .leader)" = "$HOSTNAME" ] || return 0
+        leader=$(klamm control status -o json | jq -r .leader)
+        [ "$leader" = "$HOSTNAME" ] || return 0
         issue_standby_tokens
     fi
     update_config_map
