@@ -48,9 +48,10 @@ static void a_file_asked_for_wins_over_the_environment(void **state)
     (void)state;
     assert_ok(fs_replace(fs_posix(), path, slice_make(text, sizeof(text) - 1), 0600));
     setenv("AWS_ACCESS_KEY_ID", "AKIAENV", 1);
-    setenv("AWS_SECRET_ACCESS_KEY", "envsecret", 1);
+    setenv("AWS_SECRET_ACCESS_KEY", "envsecret\r\n", 1);
     assert_ok(credentials_find(NULL, NULL, &from_env, NULL));
     assert_string_equal(from_env->access_key, "AKIAENV");
+    assert_string_equal(from_env->secret, "envsecret");
     assert_ok(credentials_find(path, "other", &from_file, NULL));
     assert_string_equal(from_file->access_key, "AKIA2");
     unsetenv("AWS_ACCESS_KEY_ID");
