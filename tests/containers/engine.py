@@ -30,7 +30,6 @@ def podman(*words, **options):
 def load_image(name):
     """Loads an image of images.sh, and returns its full name. Docker's API finds it by its short name too."""
     podman("load", "-q", "-i", ROOT / f"build/images/{name}.tar")
-    podman("tag", f"localhost/{name}:latest", f"docker.io/library/{name}:latest")
     return f"localhost/{name}:latest"
 
 

@@ -80,6 +80,7 @@ default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
 log_driver = "k8s-file"
 [engine]
 cgroup_manager = "cgroupfs"
+compat_api_enforce_docker_hub = false
 events_logger = "file"
 runtime = "runc"
 END

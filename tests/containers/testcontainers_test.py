@@ -33,7 +33,7 @@ def python_passes_records_in_its_default_mode():
 
 
 def python_passes_records_in_kraft_mode():
-    podman("tag", IMAGE, "docker.io/library/klamm-broker:8.0.0")
+    podman("tag", IMAGE, "klamm-broker:8.0.0")
     return pass_records(TOOLS / "venv/bin/python", HERE / "testcontainers_python.py", "kraft")
 
 

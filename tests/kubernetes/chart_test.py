@@ -9,7 +9,7 @@ from cluster import run_command, start_cluster
 from etcd_servers import EtcdFiles
 from harness import run, until
 from load import Load, find_processes
-from release import CHART, CONTROL, GUARD, NODES, Release, get_refusal
+from release import CONTROL, GUARD, NODES, Release, get_refusal
 from servers import Proxy, run_minio
 
 IMAGE = "build/images/klamm.tar"
@@ -20,7 +20,7 @@ def load_newer_image(directory):
     run_command("podman", "load", "-i", IMAGE)
     run_command("podman", "build", "--pull=never", "-t", "klamm:newer", directory)
     run_command("podman", "save", "-o", directory / "newer.tar", "klamm:newer")
-    cluster.load_image(directory / "newer.tar", "klamm:newer")
+    cluster.load_image(directory / "newer.tar")
 
 
 def list_nodes(r):
@@ -226,8 +226,7 @@ def standbys_work_with_an_object_store_prometheus_and_existing_secrets():
 
 if __name__ == "__main__":
     with start_cluster() as cluster:
-        version = (CHART / "Chart.yaml").read_text().split('appVersion: "')[1].split('"')[0]
-        cluster.load_image(IMAGE, f"klamm:{version}")
+        cluster.load_image(IMAGE)
         etcd = EtcdFiles(Path("/var/lib/klamm-etcd"), {"etcd": cluster.node_address})
         subprocess.Popen(etcd.command("etcd"), stderr=subprocess.DEVNULL)  # it ends with the sandbox
         run([

@@ -8,7 +8,6 @@ The components write their logs to /var/log/kubernetes."""
 import json
 import os
 import subprocess
-import tarfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -43,29 +42,14 @@ def helm(*args: object, check: bool = True, input: str | None = None) -> str:
     return run_command("helm", *args, check=check, input=input)
 
 
-def qualify_image_name(name: str) -> str:
-    """Returns the name under which containerd looks for a pod's image."""
-    registry, slash, _ = name.partition("/")
-    if not slash:
-        name = f"docker.io/library/{name}"
-    elif registry != "localhost" and not {".", ":"} & set(registry):
-        name = f"docker.io/{name}"
-    return name if ":" in name.rpartition("/")[2] else f"{name}:latest"
-
-
 class Cluster:
     node_name = components.NODE_NAME
     node_address = components.NODE_ADDRESS  # pods can reach servers that listen here
     outside = ["nsenter", "--net=/run/netns/outside"]  # a command prefix; the command reaches only node_address
 
-    def load_image(self, tar: str | Path, *more_names: str) -> None:
+    def load_image(self, tar: str | Path) -> None:
         """Imports a file from `podman save`."""
-        images = ["ctr", "--namespace", "k8s.io", "images"]
-        run_command(*images, "import", tar)
-        if more_names:
-            with tarfile.open(tar) as archive:
-                name = json.load(archive.extractfile("manifest.json"))[0]["RepoTags"][0]
-            run_command(*images, "tag", "--force", name, *set(map(qualify_image_name, more_names)))
+        run_command("ctr", "--namespace", "k8s.io", "images", "import", tar)
 
     def describe_failure(self, namespace: str) -> str:
         """Returns the pods, the recent events, and the end of each container's current and previous log."""

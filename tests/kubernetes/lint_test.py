@@ -36,6 +36,7 @@ def helm_lint_passes():
 def the_chart_has_the_version_of_the_programs():
     version = re.search(r"\((.*)\)", (ROOT / "debian/changelog").read_text())[1]
     assert f'\nversion: {version}\nappVersion: "{version}"\n' in (CHART / "Chart.yaml").read_text()
+    assert f'image: "klamm:{version}"' in render("nodes.yaml")
 
 
 def mistakes_are_refused_by_name():

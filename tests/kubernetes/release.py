@@ -24,7 +24,8 @@ class Release:
     def __init__(self, cluster, namespace):
         self.cluster, self.namespace = cluster, namespace
         self.dir = Path(tempfile.mkdtemp(dir="/var/lib"))
-        self.values = {"firstCluster.name": "orders", "controlPlane.settings.placement.storage_overcommit": 100}
+        self.values = {"image.repository": "localhost/klamm", "image.tag": "latest", "firstCluster.name": "orders",
+                       "controlPlane.settings.placement.storage_overcommit": 100}
 
     def __enter__(self):
         kubectl("create", "namespace", self.namespace)
