@@ -43,8 +43,10 @@ clean_up() {
             find "$child" -depth -type d -exec rmdir {} + 2>/dev/null && break
             sleep 0.1
         done
+        [ ! -d "$child" ] || left="${left:-} $child"
     done <"$state/cgroups"
     rm -rf --one-file-system "$state"
+    [ -z "${left:-}" ] || { echo "sandbox.sh: cannot remove these cgroups:$left" >&2 && exit 1; }
 }
 
 mount_private_files() {
